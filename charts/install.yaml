@@ -100,6 +100,14 @@ spec:
             - rule: '!has(self.restoreFrom) || !has(self.maxFormat) || self.maxFormat >= 5'
               fieldPath: .maxFormat
               message: must be at least 5 with restoreFrom
+            - rule: '!has(self.backup) || !has(self.backup.continuous) || has(self.changes)'
+              fieldPath: .backup.continuous
+              message: 'needs spec.changes: add `changes: {}` to turn it on'
+            - rule: >-
+                !has(self.backup) || !has(self.backup.continuous) || !has(self.changes) ||
+                self.changes.retentionSeconds / 4 >= self.backup.continuous.intervalSeconds
+              fieldPath: .changes.retentionSeconds
+              message: must be at least 4 times backup.continuous.intervalSeconds, or changes expire before they are archived
             properties:
               version:
                 type: string
@@ -715,6 +723,21 @@ spec:
                 - rule: '!has(self.skipDamaged) || !self.skipDamaged || has(self.location)'
                   fieldPath: .location
                   message: is required with skipDamaged
+                - rule: has(self.location) || !has(self.time) && !has(self.point)
+                  fieldPath: .location
+                  message: is required with time or point
+                - rule: '!has(self.time) || !has(self.point)'
+                  fieldPath: .point
+                  message: cannot be combined with time
+                - rule: '!has(self.allowPartial) || !self.allowPartial || !has(self.time) && !has(self.point)'
+                  fieldPath: .allowPartial
+                  message: cannot be combined with time or point
+                - rule: '!has(self.workLocation) || has(self.time) || has(self.point)'
+                  fieldPath: .workLocation
+                  message: applies only with time or point
+                - rule: "!has(self.workLocation) || !self.workLocation.url.startsWith('s3://') || has(self.location) && self.location.url.startsWith('s3://')"
+                  fieldPath: .workLocation.url
+                  message: can be in S3 only if location is, whose endpoint and credentials it uses
                 properties:
                   location: &location
                     type: object
@@ -734,7 +757,7 @@ spec:
                       fieldPath: .url
                       message: must start with s3:// if endpoint, region or credentials are set
                     properties:
-                      url:
+                      url: &url
                         type: string
                         minLength: 1
                         maxLength: 1024
@@ -744,7 +767,7 @@ spec:
                           message: must be s3://BUCKET/PREFIX or a directory; the server's address belongs in endpoint
                         - rule: "!self.matches('(^|/)[.][.](/|$)|[[:cntrl:]]')"
                           message: must not contain ".." or control characters
-                      claimName: {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: PersistentVolumeClaim that holds the directory.}
+                      claimName: &claimName {type: string, maxLength: 253, pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$', description: PersistentVolumeClaim that holds the directory.}
                       endpoint:
                         type: string
                         maxLength: 1024
@@ -773,12 +796,48 @@ spec:
                   source: {type: string, maxLength: 40, pattern: '^[-a-zA-Z0-9]+$', description: 'Name or ID of the collection that was backed up, if the location holds several.'}
                   allowPartial: {type: boolean, description: 'Accepts a partial backup, which the field backup must name. Its missing buckets are created empty.'}
                   skipDamaged: {type: boolean, description: 'Leaves out damaged files instead of stopping. The Restored condition names their buckets. It can be added to a restore that has stopped. Needs version 0.3.0 and data format 6.'}
+                  time:
+                    type: string
+                    maxLength: 64
+                    description: >-
+                      Restores the state at this time from the archive of changes. It is a time with a zone, such as 2027-01-02T08:14:00Z,
+                      or latest. It can be corrected after it was rejected. Needs version 0.4.0.
+                    x-kubernetes-validations:
+                    # This is the form of a date, a time of day and a zone. The operator also checks their ranges.
+                    - rule: >-
+                        self == 'latest' || self.matches(
+                        r'(?i)^\s*(\d{4}-\d\d?-\d\d?[t\s]|([a-z]+,?\s+)?([a-z]+\s+\d\d?|\d\d?\s+[a-z]+),?(\s+\d{4})?,?\s)\s*' +
+                        r'\d\d?:\d\d(:\d\d([.,]\d+)?)?\s*([ap]m\s*)?' +
+                        r'(z|utc|gmt|(utc|gmt)?[-+](\d\d?(:\d\d)?|\d{4}))(\s+\d{4})?\s*$')
+                      message: must be latest or a time with a zone; write it as 2027-01-02T08:14:00Z or 2027-01-02 10:14 +02:00
+                  point: {type: string, maxLength: 63, pattern: '^[-.a-z0-9]+$', description: 'Restores this restore point from the archive of changes. Needs version 0.4.0.'}
+                  workLocation:
+                    type: object
+                    required: [url]
+                    description: >-
+                      Where the state at a time or point is rebuilt before it is loaded. If absent, below rebuilt/ in location, which must
+                      then be writable. It uses the endpoint, credentials and encryption key of location.
+                    x-kubernetes-validations:
+                    - rule: self.url.startsWith('s3://') != has(self.claimName)
+                      fieldPath: .claimName
+                      message: is required if url is a directory, and not allowed if it is in S3
+                    properties:
+                      url: *url
+                      claimName: *claimName
               backup:
                 type: object
                 required: [location]
-                description: Scheduled backups, and the default location of CollectionBackups. Kubernetes only.
+                description: Scheduled backups, the archive of changes, and the default location of CollectionBackups. Locally, only the archive works.
                 properties:
                   location: *location
+                  continuous:
+                    type: object
+                    description: >-
+                      If present, all changes are archived in the location, so that the collection can be restored to a time. {} selects the
+                      defaults. Needs spec.changes and version 0.4.0.
+                    properties:
+                      intervalSeconds: {type: integer, format: int32, minimum: 1, maximum: 3600, default: 30, description: How often changes are uploaded.}
+                      maxAgeSeconds: {type: integer, format: int64, minimum: 0, maximum: 3153600000, default: 691200, description: 'Each backup deletes the changes before the oldest base that is younger than this. 0 keeps them for as long as their base.'}
                   schedule:
                     type: string
                     maxLength: 256
@@ -786,7 +845,7 @@ spec:
                     x-kubernetes-validations:
                     - rule: self.matches('^ *([-*?,/a-zA-Z0-9]+ +){4}[-*?,/a-zA-Z0-9]+ *$')
                       message: must have five fields (minute, hour, day, month, weekday), such as "0 3 * * *"
-                  suspend: {type: boolean, default: false, description: Starts no more scheduled backups. One that is running continues.}
+                  suspend: {type: boolean, default: false, description: 'Starts no more scheduled backups or bases. One that is running continues, and so does the archiver.'}
                   # These two have no default, because an operator of version 0.2.0 rejects them.
                   verify: {type: boolean, description: 'Reads every file of a scheduled backup back before it counts, and before retention runs. Needs version 0.3.0.'}
                   recheckSeconds: {type: integer, format: int64, minimum: 0, maximum: 3153600000, description: 'Scheduled backups read the files that they reuse back at least this often. If absent, every 7 days. Needs version 0.3.0.'}
@@ -896,8 +955,15 @@ spec:
                       type: object
                       properties:
                         name: {type: string, description: Name of the shard.}
-                        awaited: {type: array, items: {type: string}, description: The consumers that have not read it to its end.}
+                        awaited: {type: array, items: {type: string}, description: 'The consumers that have not read it to its end. The archiver is named etalon:archiver.'}
                         remainingSeconds: {type: integer, format: int64, description: 'How much longer it stays at most, rounded up.'}
+              archive:
+                type: object
+                description: State of the archive of changes, as the archiver last reported it. The Archiving condition says whether it keeps up.
+                properties:
+                  window: {type: string, description: Identifies the unbroken sequence of changes that is being archived.}
+                  hasBase: {type: boolean, description: Whether a backup serves as the base of that window.}
+                  archivedUntil: {type: string, format: date-time, description: 'Time up to which all shards are archived, rounded down to a minute. Absent while the archive keeps up.'}
               routers:
                 type: object
                 description: State of the routers.

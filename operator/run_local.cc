@@ -45,7 +45,8 @@ std::int64_t UnixSeconds() {
 // The status file outlives the operator, and must not describe stopped processes as serving.
 void MarkStopped(SteadyTime now, Report* report) {
   for (Condition& condition : report->conditions) {
-    if (condition.type != "Ready" && condition.type != "Available") continue;
+    if (condition.type != "Ready" && condition.type != "Available" && condition.type != "Archiving")
+      continue;
     if (condition.status != ConditionStatus::kFalse) condition.since = now;
     condition.status = ConditionStatus::kFalse;
     condition.reason = "Stopped";
@@ -60,7 +61,7 @@ void MarkStopped(SteadyTime now, Report* report) {
 
 // The operator's other metrics describe its use of Kubernetes.
 metrics::Page LocalMetricsPage(const std::string& name, const Report& report,
-                               const Progress& progress) {
+                               const Progress& progress, SteadyTime now) {
   metrics::Samples own;
   own.Add("etalon_build_info", {ETALON_VERSION}, 1);
   own.Add("etalon_operator_leader", 1);
@@ -69,7 +70,8 @@ metrics::Page LocalMetricsPage(const std::string& name, const Report& report,
                                    .name = name,
                                    .report = progress.last() ? &report : nullptr,
                                    .last_progress = progress.last(),
-                                   .unix_now = static_cast<double>(UnixSeconds())};
+                                   .unix_now = static_cast<double>(UnixSeconds()),
+                                   .now = now};
   for (auto& family : CollectionFamilies({collection})) families.push_back(std::move(family));
   return metrics::MetricsPage(std::move(families));
 }
@@ -106,7 +108,9 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
   Progress progress;
   std::unique_ptr<metrics::HttpEndpoint> http;
   if (!flags.metrics_listen.empty()) {
-    const auto page = [&] { return LocalMetricsPage(context.collection_name, shown, progress); };
+    const auto page = [&] {
+      return LocalMetricsPage(context.collection_name, shown, progress, clock.Now());
+    };
     auto started =
         metrics::HttpEndpoint::Start(flags.metrics_listen, {{"/metrics", OnLoop(loop, page)}});
     if (!started.ok()) return Refuse(started.status(), rpc::kExitUsage);
@@ -170,7 +174,7 @@ int RunLocal(LocalFlags flags, LogLevel level, rpc::Signals* signals) {
           log.Warning("manifest_warning", {{"why", warning}});
         context.collection_name = manifest.spec()->name;
         platform.SetZones(manifest.spec()->zones);
-        platform.SetBackupWanted(manifest.spec()->backup.has_value());
+        platform.SetBackup(manifest.spec()->backup);
         platform.SetSecurity({manifest.spec()->name, manifest.spec()->security.has_value(),
                               [&] { return keeper && keeper->mounted(); }});
         node.SetSpec(*manifest.spec());

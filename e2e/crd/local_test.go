@@ -62,7 +62,12 @@ func forKubernetes(spec object) object {
 		} else if s3 && location["credentialsSecretRef"] == nil && (ambient == nil || ambient == false) {
 			location = withField(location, "ambientCredentials", true)
 		}
-		spec = withField(spec, section, withField(parent, "location", location))
+		parent = withField(parent, "location", location)
+		work, _ := parent["workLocation"].(object)
+		if url, ok := work["url"].(string); ok && !strings.HasPrefix(url, "s3://") && work["claimName"] == nil {
+			parent = withField(parent, "workLocation", withField(work, "claimName", "work"))
+		}
+		spec = withField(spec, section, parent)
 	}
 	return spec
 }

@@ -1,6 +1,7 @@
 #include "operator/manifest/backup_arguments.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
@@ -41,7 +42,40 @@ std::vector<std::string> RestoreArguments(const RestoreSpec& restore, const Back
   AddFlag("--source", restore.source, &command);
   if (restore.allow_partial) command.emplace_back("--allow-partial");
   if (restore.skip_damaged) command.emplace_back("--skip-damaged");
+  AddFlag("--time", restore.time, &command);
+  AddFlag("--point", restore.point, &command);
+  if (const auto& work = restore.work_location) {
+    AddFlag("--work-location", work->is_s3() ? work->url : paths.work_directory, &command);
+  }
   return LocationArguments(std::move(command), restore.location.value_or(BackupLocation()), paths);
+}
+
+std::vector<std::string> CreateArguments(const BackupSpec& backup,
+                                         const std::vector<std::string>& flags,
+                                         const BackupPaths& paths) {
+  std::vector<std::string> command = {"backup", "create"};
+  AddFlag("--deadline", std::to_string(backup.deadline_seconds), &command);
+  AddFlag("--max-bytes-per-second", std::to_string(backup.max_bytes_per_second), &command);
+  command.insert(command.end(), flags.begin(), flags.end());
+  if (backup.verify) command.emplace_back("--verify");
+  if (backup.recheck_seconds) {
+    AddFlag("--recheck-seconds", std::to_string(*backup.recheck_seconds), &command);
+  }
+  if (backup.continuous) {
+    AddFlag("--keep-changes-seconds", std::to_string(backup.continuous->max_age_seconds), &command);
+  }
+  return LocationArguments(std::move(command), backup.location, paths);
+}
+
+std::vector<std::string> BaseArguments(const BackupSpec& backup, const BackupPaths& paths) {
+  // Without that label, no retention would ever delete it.
+  return CreateArguments(backup, {kScheduleLabelFlag, "--require-base"}, paths);
+}
+
+std::vector<std::string> ArchiveArguments(const BackupSpec& backup, const BackupPaths& paths) {
+  const std::uint64_t interval = backup.continuous.value_or(ContinuousSpec()).interval_seconds;
+  return LocationArguments({"backup", "archive", "--interval=" + std::to_string(interval)},
+                           backup.location, paths);
 }
 
 std::string ErrorOfResult(std::string_view result) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/zoned_time/zoned_time.h"
 #include "operator/manifest/security_reader.h"
 #include "proto/format.h"
 
@@ -21,6 +22,9 @@ constexpr std::uint64_t kMinBackupRate = 1U << 20;
 constexpr std::uint64_t kMaxDeadlineSeconds = 2'592'000;  // 30 days
 constexpr std::uint64_t kMaxKeptBackups = 1'000'000;
 constexpr std::uint64_t kMaxKeepSeconds = 3'153'600'000;  // 100 years
+constexpr std::uint64_t kMaxArchiveIntervalSeconds = 3600;
+// An archiver that restarts reads the journals from its last seal, which may be two intervals old.
+constexpr std::uint64_t kRetainedIntervals = 4;
 constexpr std::string_view kLowerHex = "0123456789abcdef";
 
 bool IsLetterOrDigit(char c) {
@@ -121,6 +125,46 @@ bool LooksLikeSchedule(const std::string& schedule) {
   return count == 5 && HasOnly(schedule, " *?,-/");
 }
 
+BackupLocation ReadWorkLocation(YamlReader reader, const BackupLocation& source) {
+  BackupLocation out{.url = reader.String("url")};
+  out.claim_name = ReadObjectName(&reader, "claimName", "PersistentVolumeClaim");
+  if (const std::string why = WhyNotUrl(out); !why.empty()) {
+    reader.Error("url", why);
+  } else if (out.is_s3() && !source.is_s3()) {
+    reader.Error("url", "can be in S3 only if location is, whose endpoint and credentials it uses");
+  } else {
+    CheckLocationKind(out, &reader);
+  }
+  reader.Finish();
+  return out;
+}
+
+void ReadRestoreTarget(YamlReader* reader, RestoreSpec* out) {
+  // An empty target must not silently select the newest backup.
+  out->time = reader->String("time");
+  if (reader->HasValue("time") && out->time != "latest") {
+    if (const auto parsed = ParseZonedTime(out->time); !parsed.ok())
+      reader->Error("time", parsed.status().message());
+  }
+  out->point = reader->String("point");
+  if (reader->HasValue("point") && out->point.empty()) {
+    reader->Error("point", "must name a restore point, as `etalonctl backup list` shows it");
+  }
+  if (!out->time.empty() && !out->point.empty()) {
+    reader->Error("point", "cannot be combined with time");
+  }
+  if (out->has_target() && !out->location) {
+    reader->Error("location", "is required with time or point");
+  }
+  if (out->has_target() && out->allow_partial) {
+    reader->Error("allowPartial", "cannot be combined with time or point");
+  }
+  YamlReader work = reader->Map("workLocation");
+  if (!reader->HasValue("workLocation")) return;
+  out->work_location = ReadWorkLocation(std::move(work), out->location.value_or(BackupLocation()));
+  if (!out->has_target()) reader->Error("workLocation", "applies only with time or point");
+}
+
 RestoreSpec ReadRestoreFrom(YamlReader reader) {
   RestoreSpec out;
   YamlReader location = reader.Map("location");
@@ -144,8 +188,31 @@ RestoreSpec ReadRestoreFrom(YamlReader reader) {
   if (!out.location && (!out.backup.empty() || !out.source.empty())) {
     reader.Error("location", "is required with backup or source");
   }
+  ReadRestoreTarget(&reader, &out);
   reader.Finish();
   return out;
+}
+
+ContinuousSpec ReadContinuous(YamlReader reader) {
+  ContinuousSpec out;
+  out.interval_seconds =
+      reader.Number("intervalSeconds", out.interval_seconds, 1, kMaxArchiveIntervalSeconds);
+  out.max_age_seconds = reader.Number("maxAgeSeconds", out.max_age_seconds, 0, kMaxKeepSeconds);
+  reader.Finish();
+  return out;
+}
+
+void CheckJournalForArchive(const ContinuousSpec& continuous,
+                            const std::optional<ChangesSpec>& changes, YamlReader* spec_reader) {
+  const std::uint64_t needed = kRetainedIntervals * continuous.interval_seconds;
+  if (!changes) {
+    spec_reader->Error("backup.continuous", "needs spec.changes: add `changes: {}` to turn it on");
+  } else if (changes->retention_seconds < needed) {
+    spec_reader->Error("changes.retentionSeconds",
+                       fmt::format("must be at least {} times backup.continuous.intervalSeconds, "
+                                   "which is {}, or changes expire before they are archived",
+                                   kRetainedIntervals, needed));
+  }
 }
 
 BackupSpec ReadBackup(YamlReader reader) {
@@ -174,6 +241,8 @@ BackupSpec ReadBackup(YamlReader reader) {
   out.keep_last = static_cast<std::uint32_t>(retention.Number("keepLast", 0, 0, kMaxKeptBackups));
   out.keep_seconds = retention.Number("keepSeconds", 0, 0, kMaxKeepSeconds);
   retention.Finish();
+  YamlReader continuous = reader.Map("continuous");
+  if (reader.HasValue("continuous")) out.continuous = ReadContinuous(std::move(continuous));
   reader.Finish();
   return out;
 }
@@ -217,6 +286,9 @@ BackupLocation ReadBackupLocation(YamlReader reader) {
 void ReadRestoreAndBackup(YamlReader* spec_reader, CollectionSpec* spec) {
   YamlReader backup = spec_reader->Map("backup");
   if (spec_reader->HasValue("backup")) spec->backup = ReadBackup(std::move(backup));
+  if (spec->backup && spec->backup->continuous) {
+    CheckJournalForArchive(*spec->backup->continuous, spec->changes, spec_reader);
+  }
   // A key without a value counts, because ignoring it would serve an empty collection.
   YamlReader restore = spec_reader->Map("restoreFrom");
   if (!spec_reader->Has("restoreFrom")) return;

@@ -9,7 +9,8 @@ namespace etalon::controller {
 // Reads and checks a location object.
 BackupLocation ReadBackupLocation(YamlReader reader);
 
-// Reads spec.restoreFrom and spec.backup. The metadata and spec.maxFormat must have been read.
+// Reads spec.restoreFrom and spec.backup. The metadata, spec.maxFormat and spec.changes must have
+// been read.
 void ReadRestoreAndBackup(YamlReader* spec_reader, CollectionSpec* spec);
 
 }  // namespace etalon::controller

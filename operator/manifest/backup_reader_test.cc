@@ -129,5 +129,34 @@ TEST(BackupArguments, ReadsTheErrorOfAnyResultFile) {
   }
 }
 
+TEST(BackupReader, AnArchiveNeedsAJournalThatOutlastsItsInterval) {
+  const std::string backup = "backup: {location: {url: d}, suspend: true, continuous: {}}\n  ";
+  const Manifest parsed = ParseWithBackup(backup + "changes: {retentionSeconds: 120}");
+  EXPECT_EQ(parsed.spec.value().backup->continuous, (ContinuousSpec{30, 691200}));
+  EXPECT_THAT(parsed.spec->notices, ::testing::IsEmpty());
+  EXPECT_THAT(parsed.local_notices, ::testing::IsEmpty());
+  for (const auto& [changes, error] :
+       {std::pair("", "spec.backup.continuous: needs spec.changes"),
+        std::pair("changes: {retentionSeconds: 119}", "which is 120")}) {
+    EXPECT_THAT(ParseWithBackup(backup + changes).errors,
+                ::testing::ElementsAre(::testing::HasSubstr(error)));
+  }
+}
+
+TEST(BackupReader, ATimeNeedsAZoneButNoQuotes) {
+  const auto parse = [](const std::string& time) {
+    return ParseWithBackup("restoreFrom:\n    location: {url: d}\n    time: " + time);
+  };
+  for (const std::string time : {"2027-01-02T08:14:00Z", "2027-01-02 10:14 +02:00", "latest"}) {
+    const CollectionSpec spec = parse(time).spec.value();
+    EXPECT_THAT(spec.violations, ::testing::IsEmpty());
+    EXPECT_THAT(RestoreArguments(*spec.restore_from, {}), ::testing::Contains("--time=" + time));
+  }
+  for (const std::string time : {"2027-01-02T08:14:00", "2027-02-30T08:14:00Z", "''"}) {
+    EXPECT_THAT(parse(time).errors,
+                ::testing::ElementsAre(::testing::StartsWith("spec.restoreFrom.time: ")));
+  }
+}
+
 }  // namespace
 }  // namespace etalon::controller

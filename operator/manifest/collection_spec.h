@@ -119,8 +119,22 @@ struct RestoreSpec {
   std::string source = {};                      // The name or ID of the backed-up collection.
   bool allow_partial = false;                   // A backup that lacks buckets may be restored.
   bool skip_damaged = false;
+  // At most one of these two selects a state from the archive of changes.
+  std::string time = {};  // As the user wrote it, or "latest".
+  std::string point = {};
+  // Where that state is rebuilt. It has only a url and a claim, and the rest is as in `location`.
+  std::optional<BackupLocation> work_location = {};
 
+  bool has_target() const { return !time.empty() || !point.empty(); }
   bool operator==(const RestoreSpec&) const = default;
+};
+
+// spec.backup.continuous
+struct ContinuousSpec {
+  std::uint64_t interval_seconds = 30;
+  std::uint64_t max_age_seconds = 691200;  // 0 means no limit.
+
+  bool operator==(const ContinuousSpec&) const = default;
 };
 
 // spec.backup
@@ -135,6 +149,7 @@ struct BackupSpec {
   std::uint64_t keep_seconds = 0;
   bool verify = false;
   std::optional<std::uint64_t> recheck_seconds = {};  // Without it, etalonctl chooses.
+  std::optional<ContinuousSpec> continuous = {};
 
   bool operator==(const BackupSpec&) const = default;
 };
@@ -223,7 +238,10 @@ struct CollectionSpec {
   std::vector<std::string> notices;  // About input that has no effect.
 
   // The shard as the user named it, or the defaults.
-  ShardOverride Override(const std::string& shard) const;
+  ShardOverride Override(const std::string& shard) const {
+    const auto found = shards.find(shard);
+    return found == shards.end() ? ShardOverride() : found->second;
+  }
   // A space that the spec does not list counts as open.
   SpaceState StateOf(const std::string& space) const {
     const auto found = space_states.find(space);

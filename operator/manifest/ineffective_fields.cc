@@ -75,11 +75,21 @@ void FindInBackup(const BackupSpec& backup, std::vector<std::string>* out) {
         std::pair("deadlineSeconds", backup.deadline_seconds != usual.deadline_seconds),
         std::pair("maxBytesPerSecond", backup.max_bytes_per_second != usual.max_bytes_per_second),
         std::pair("retention", backup.keep_last != 0 || backup.keep_seconds != 0)}) {
-    if (set) fields.emplace_back(field);
+    // The other fields also apply to the bases of an archive.
+    if (set && (!backup.continuous || std::string_view(field) == "retention"))
+      fields.emplace_back(field);
   }
   if (fields.empty()) return;
   out->push_back(fmt::format("spec.backup has no schedule, so these fields have no effect: {}",
                              fmt::join(fields, ", ")));
+}
+
+// The local platform runs an archiver, but no schedule.
+void FindKubernetesBackupFields(const json& backup, std::vector<std::string>* out) {
+  for (const char* path :
+       {"schedule", "retention", "location.claimName", "location.serviceAccountName"}) {
+    if (!SaysNothing(WrittenAt(backup, path))) out->push_back(fmt::format("spec.backup.{}", path));
+  }
 }
 
 void FindInPods(const json& written, std::vector<std::string>* out) {
@@ -121,7 +131,12 @@ std::vector<std::string> FindKubernetesFields(const nlohmann::json& written) {
   for (const char* path :
        {"storage", "router.autoscaled", "router.image", "router.resources", "router.pod",
         "router.service", "sidecar", "zones.topologyKey", "restoreFrom.location.claimName",
-        "restoreFrom.location.serviceAccountName", "backup", "jobs"}) {
+        "restoreFrom.location.serviceAccountName", "restoreFrom.workLocation.claimName", "backup",
+        "jobs"}) {
+    if (std::string_view(path) == "backup" && !WrittenAt(written, "backup.continuous").is_null()) {
+      FindKubernetesBackupFields(written.at("backup"), &out);
+      continue;
+    }
     // An empty replaceLostReplicas turns that feature on.
     const json& value = WrittenAt(written, path);
     if (!SaysNothing(value) || !WrittenAt(value, "replaceLostReplicas").is_null())

@@ -306,11 +306,6 @@ Manifest ReadDocument(const YAML::Node& document) {
 
 }  // namespace
 
-ShardOverride CollectionSpec::Override(const std::string& shard) const {
-  const auto it = shards.find(shard);
-  return it == shards.end() ? ShardOverride() : it->second;
-}
-
 Manifest ParseManifest(std::string_view text) {
   Manifest out;
   if (text.size() > kMaxManifestBytes) {

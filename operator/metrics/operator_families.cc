@@ -1,5 +1,8 @@
 #include "operator/metrics/operator_families.h"
 
+#include <chrono>
+#include <cmath>
+
 #include "operator/metrics/progress.h"
 
 namespace etalon::controller {
@@ -21,6 +24,21 @@ void AddBackupSamples(const BackupMetrics& backup, metrics::Samples* out) {
   add_size("uploaded", backup.uploaded_bytes);
   add("etalon_backup_verification_failed", backup.verification_failed);
   add("etalon_backup_retention_failed", backup.retention_failed);
+}
+
+void AddArchiveSamples(const ArchiveState& archive, const CollectionFacts& facts,
+                       metrics::Samples* out) {
+  out->Add("etalon_archive_interval_seconds", archive.interval_seconds);
+  if (facts.unix_now) {
+    const std::chrono::duration<double> waited = facts.now - archive.since;
+    out->Add("etalon_archive_start_timestamp_seconds",
+             std::round(*facts.unix_now - waited.count()));
+  }
+  if (archive.archived_millis != 0) {
+    out->Add("etalon_archive_timestamp_seconds",
+             static_cast<double>(archive.archived_millis) / 1000);
+  }
+  if (archive.window != 0) out->Add("etalon_archive_base_missing", archive.needs_base);
 }
 
 double LoadedRatio(const RestoreReport& restore) {
@@ -58,6 +76,7 @@ metrics::Families CollectionFamilies(const std::vector<CollectionFacts>& collect
     add_expiry("leaf", report.expiry.leaf);
     add_expiry("ca", report.expiry.ca);
     AddBackupSamples(one.backup, &out);
+    if (report.archive) AddArchiveSamples(*report.archive, one, &out);
     if (report.restore) out.Add("etalon_restore_progress_ratio", LoadedRatio(*report.restore));
     if (const Condition* blocked = report.Find("ScaleDownBlocked")) {
       out.Add("etalon_scale_down_blocked", {blocked->reason},

@@ -38,6 +38,7 @@ struct CollectionFacts {
   std::optional<double> last_progress;  // Progress::last
   std::optional<double> unix_now = {};  // Without it, the expiry of certificates is left out.
   BackupMetrics backup = {};
+  SteadyTime now = {};  // The same moment as `unix_now`.
 };
 
 // `collections` in the order in which they shall be shown.

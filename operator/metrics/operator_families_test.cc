@@ -67,6 +67,24 @@ etalon_restore_progress_ratio{namespace="a",collection="b"} 0.25
 )");
 }
 
+TEST(OperatorFamilies, OfAnArchive) {
+  Report report;
+  report.archive = ArchiveState{.interval_seconds = 30, .since = SteadyTime(std::chrono::hours(1))};
+  const CollectionFacts facts{"a", "b", &report, {}, 9000, {}, SteadyTime(std::chrono::hours(2))};
+  const std::string silent = R"(etalon_reshard_remaining_buckets{namespace="a",collection="b"} 0
+etalon_archive_start_timestamp_seconds{namespace="a",collection="b"} 5400
+etalon_archive_interval_seconds{namespace="a",collection="b"} 30
+)";
+  EXPECT_EQ(Text(CollectionFamilies({facts})), silent);
+  report.archive->archived_millis = 8'000'500;
+  report.archive->window = 1;
+  report.archive->needs_base = true;
+  EXPECT_EQ(Text(CollectionFamilies({facts})),
+            silent + R"(etalon_archive_timestamp_seconds{namespace="a",collection="b"} 8000.5
+etalon_archive_base_missing{namespace="a",collection="b"} 1
+)");
+}
+
 TEST(OperatorFamilies, OfTheOperator) {
   OperatorFacts facts;
   facts.version = "1.2.3";

@@ -19,7 +19,8 @@ class Platform {
 
   // One of Adopt, StartStorage, StopStorage, StopShard, RestartStorage, ReplaceDisk, StartRouter,
   // RestartRouter, StopRouter, SetRouters, Declare, CreateTopology, CreateSettings, CreateForm,
-  // CompactForm, RecordFormat, RecordRestore, RecordVolumeSize, StartRestore, StopRestore, and
+  // CompactForm, RecordFormat, RecordRestore, RecordVolumeSize, StartRestore, StopRestore,
+  // StartArchiver, StopArchiver, StartBase, StopBase, and
   // DeleteShard, whose proof the caller has read. `done` runs once, on the executor or from within
   // the call, when it has begun; what it leads to is seen by Observe, from then on. What Create*
   // was given is durable then. ALREADY_EXISTS means that a name is taken by something that does not

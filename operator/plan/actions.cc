@@ -74,6 +74,10 @@ struct KeyOf {
     return fmt::format("start attempt {} of restore {}", a.attempt + 1, a.digest);
   }
   std::string operator()(const StopRestore&) const { return "stop the restore"; }
+  std::string operator()(const StartArchiver&) const { return "start the archiver"; }
+  std::string operator()(const StopArchiver&) const { return "stop the archiver"; }
+  std::string operator()(const StartBase&) const { return "start a base backup"; }
+  std::string operator()(const StopBase&) const { return "remove the run of the base backup"; }
   std::string operator()(const Form& a) const {
     return "bootstrap shard " + ToHex(a.shard.value());
   }

@@ -138,6 +138,22 @@ struct StartRestore {
 // Ends the run if necessary, and removes it.
 struct StopRestore {};
 
+// ---- the archive of changes ----
+// These start `etalonctl backup archive` and the backup that a new window needs. They work like
+// StartRestore and StopRestore.
+struct StartArchiver {
+  BackupSpec backup;  // It is continuous.
+  std::string digest;
+  std::uint32_t attempt = 0;
+};
+struct StopArchiver {};
+struct StartBase {
+  BackupSpec backup;
+  std::string digest;  // It also changes with the window.
+  std::uint32_t attempt = 0;
+};
+struct StopBase {};
+
 // ---- shards ----
 struct Form {  // as recorded; on these replicas
   ShardUid shard;
@@ -194,7 +210,8 @@ using Action =
                  CreateForm, PushTopology, ApplyTopology, ApplySettings, Form, ChangeMember,
                  TransferLeader, Split, AbortSplit, Retire, DeleteShard, RecordFormat, RaiseFormat,
                  ApplyAddresses, CompactForm, CheckFunctions, FetchFunctions, RecordRestore,
-                 StartRestore, StopRestore, StopShard, Verify, Rebuild, RecordVolumeSize>;
+                 StartRestore, StopRestore, StopShard, Verify, Rebuild, RecordVolumeSize,
+                 StartArchiver, StopArchiver, StartBase, StopBase>;
 
 // "form shard 00c4..." : the same for the same purpose, whatever the details; also what people
 // read.

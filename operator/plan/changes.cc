@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/archiver.h"
 #include "proto/format.h"
 
 namespace etalon::controller {
@@ -34,10 +35,12 @@ std::uint64_t CoarseCeiling(std::uint64_t millis) {
   return (seconds + step - 1) / step * step;
 }
 
-v1::ChangeFeed WithSpec(v1::ChangeFeed feed, const ChangesSpec& spec) {
+v1::ChangeFeed WithSpec(v1::ChangeFeed feed, const CollectionSpec& collection) {
+  const ChangesSpec& spec = *collection.changes;
   feed.set_retention_seconds(spec.retention_seconds);
   feed.set_max_bytes(spec.max_bytes);
   feed.mutable_consumers()->Assign(spec.consumers.begin(), spec.consumers.end());
+  if (collection.backup && collection.backup->continuous) feed.add_consumers(kArchiverConsumer);
   feed.set_retired_seconds(spec.retired_seconds);
   return feed;
 }
@@ -68,7 +71,7 @@ void DescribeChanges(const CollectionSpec& spec, bool may_start, v1::Topology* t
   if (!spec.changes) {
     topology->clear_changes();
   } else if (may_start || topology->has_changes()) {
-    *topology->mutable_changes() = WithSpec(topology->changes(), *spec.changes);
+    *topology->mutable_changes() = WithSpec(topology->changes(), spec);
   }
 }
 
@@ -77,9 +80,8 @@ bool IsKeptForReaders(const CollectionSpec& spec, const View& view,
   if (!spec.changes || !view.topology()->has_changes()) return false;
   // The report must cover a consumer that was just added to the spec.
   const v1::ChangeFeed& stored = view.topology()->changes();
-  const bool current =
-      leader.topology_version() == view.topology_version() &&
-      WithSpec(stored, *spec.changes).SerializeAsString() == stored.SerializeAsString();
+  const bool current = leader.topology_version() == view.topology_version() &&
+                       WithSpec(stored, spec).SerializeAsString() == stored.SerializeAsString();
   return !current || !leader.has_journal() || NeedsShard(leader.journal());
 }
 
@@ -96,6 +98,8 @@ std::optional<ChangesReport> ReportChanges(const CollectionSpec& spec, const Vie
   }
   ChangesReport report;
   for (const std::string& name : view.topology()->changes().consumers()) report.lag_seconds[name];
+  // Its lag rises and falls with every interval, and each change would be a write.
+  report.lag_seconds.erase(kArchiverConsumer);
   bool known = true;
   for (const ShardView& shard : view.shards()) {
     if (shard.declared == nullptr || !shard.formed) continue;

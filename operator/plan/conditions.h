@@ -18,7 +18,7 @@ enum class ConditionStatus : std::uint8_t { kFalse, kTrue, kUnknown };
 
 // Types: Ready, Available, Reconciling, Stalled, Resharding, Balanced, ScaleDownBlocked,
 // TopologyConverged, FewBuckets, FormatUpToDate, FunctionsReady, Paused, Secure, Restored, Damaged,
-// ReplicasSpread.
+// ReplicasSpread, Archiving.
 // docs/reference/conditions.md says what each means.
 struct Condition {
   std::string type;
@@ -139,12 +139,40 @@ struct ChangesReport {
   bool operator==(const ChangesReport&) const = default;
 };
 
+// The last run of its kind that was seen to have ended.
+struct RunEnd {
+  std::string run = {};  // Its digest and attempt.
+  SteadyTime first_seen = {};
+
+  bool operator==(const RunEnd&) const = default;
+};
+
+// The archive of changes, once the collection is complete.
+struct ArchiveState {
+  std::uint64_t interval_seconds = 0;
+  SteadyTime since;  // When this operator began to expect reports.
+  // The archiver's newest report. The leaders forget it when they restart.
+  std::optional<SteadyTime> reported_at = {};
+  std::uint64_t archived_millis = 0;  // Unix time. 0 if unknown.
+  std::uint64_t window = 0;           // 0 if unknown.
+  bool needs_base = false;
+  std::string problem = {};
+  bool behind = false;  // The reports have a problem, or have stopped.
+  RunEnd archiver_end = {};
+  RunEnd base_end = {};
+  std::string base_failure = {};  // It stays during the next attempt.
+  SteadyTime described_at = {};   // When the condition last changed.
+
+  bool operator==(const ArchiveState&) const = default;
+};
+
 struct Report {
   std::vector<Condition> conditions;  // by type
   std::vector<Wait> waits;            // by key
   std::vector<ShardReport> shards;
   std::vector<SpaceReport> spaces;
   std::optional<ChangesReport> changes;
+  std::optional<ArchiveState> archive;
   std::optional<double> disbalance_percent;  // The largest of any shard. Absent if one is unknown.
   std::optional<MovesReport> moves;          // Absent if unknown.
   std::uint64_t topology_version = 0;

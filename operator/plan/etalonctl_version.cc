@@ -33,12 +33,24 @@ bool IsNewEtalonctl(std::string_view version) {
   return FormatOfVersion(version).value_or(0) >= kPackedBackupFormat;
 }
 
+bool EtalonctlCanArchive(std::string_view version) {
+  return FormatOfVersion(version).value_or(kJournalFormat) >= kJournalFormat;
+}
+
+std::string ArchiveNeedsNewerEtalonctl(std::string_view field, std::string_view version) {
+  return fmt::format(
+      "{} needs etalonctl 0.4.0, but the collection's spec.version or spec.jobs.image selects {}",
+      field, version);
+}
+
 std::string WhyEtalonctlCannot(std::string_view version, const BackupSpec& backup) {
   if (backup.verify) return WhyFlagIsMissing(version, backup.location, "verify");
   return WhyFlagIsMissing(version, backup.location, backup.recheck_seconds ? "recheckSeconds" : "");
 }
 
 std::string WhyEtalonctlCannot(std::string_view version, const RestoreSpec& restore) {
+  if (restore.has_target() && !EtalonctlCanArchive(version))
+    return ArchiveNeedsNewerEtalonctl(restore.time.empty() ? "point" : "time", version);
   return WhyFlagIsMissing(version, restore.location.value_or(BackupLocation()),
                           restore.skip_damaged ? "skipDamaged" : "");
 }

@@ -12,6 +12,9 @@ namespace etalon::controller {
 std::string EtalonctlVersionOf(const CollectionSpec& spec);
 bool IsOldEtalonctl(std::string_view version);  // It is older than 0.3.0.
 bool IsNewEtalonctl(std::string_view version);
+bool EtalonctlCanArchive(std::string_view version);  // It is not older than 0.4.0.
+// The error message for a field that needs such a version.
+std::string ArchiveNeedsNewerEtalonctl(std::string_view field, std::string_view version);
 
 // An error message if a field is set for which that version has no flag. Otherwise empty.
 std::string WhyEtalonctlCannot(std::string_view version, const BackupSpec& backup);

@@ -146,8 +146,8 @@ struct FunctionCheck {
   std::optional<std::string> rejection;  // Why they do not load, with file and line.
 };
 
-// The run of `etalonctl restore` that the last StartRestore began.
-struct RestoreRun {
+// The run of etalonctl that the last StartRestore, StartArchiver or StartBase began.
+struct CtlRun {
   enum State : std::uint8_t {
     kNone,     // There is none.
     kUnknown,  // The platform cannot tell. No other field is set.
@@ -155,8 +155,8 @@ struct RestoreRun {
     kEnded,
   };
   State state = kNone;
-  std::string digest = {};    // As in StartRestore.
-  std::uint32_t attempt = 0;  // As in StartRestore.
+  std::string digest = {};    // As in that action.
+  std::uint32_t attempt = 0;  // As in that action.
   int exit_code = 0;          // kEnded: -1 if it was killed, or if the code is unknown.
   // kEnded: the cause of a failure. kRunning: what keeps it from starting, if anything does.
   std::string message = {};
@@ -189,7 +189,9 @@ struct Observed {
   // These two are set only while no topology is stored.
   bool had_data = false;  // Something that only the platform sees says so, such as the status.
   std::set<std::uint32_t> shards_with_volumes;  // Their numbers.
-  RestoreRun restore_run;
+  CtlRun restore_run;
+  CtlRun archiver;  // It never ends on a platform that restarts it by itself.
+  CtlRun base_run;
   std::optional<ProgramVersions> programs;  // nullopt: the spec selects images
   // Every process and every data directory that the platform knows, by process name. Unknown: it
   // could not list them.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "operator/plan/addresses.h"
+#include "operator/plan/archive.h"
 #include "operator/plan/changes.h"
 #include "operator/plan/format.h"
 #include "operator/plan/forms.h"
@@ -151,14 +152,18 @@ PlanOutput Plan(const CollectionSpec& spec, const Observed& observed, SteadyTime
                   [](const Problem& p) { return p.severity == Problem::kPending; })) {
     steps.WakeAt(now + std::chrono::seconds(1));
   }
+  const ArchivePlan archive = PlanArchive(spec, observed, view, now);
   const Decisions decided{
-      format, restore, functions, repairs, refused, scale_down.down_blocked, problems, steps,
+      format,   restore, functions, repairs, refused, scale_down.down_blocked,
+      problems, steps,   archive,
   };
   out.report = MakeReport(spec, observed, view, decided, now);
   out.report.spaces = std::move(drops.report);
   out.report.changes = std::move(changes);
   out.report.filling_since = growth.filling_since;
   out.report.asked_to_lead = AskedToLead(observed, steps.actions, now);
+  // These come after the report, because Ready does not wait for them.
+  if (refused.empty() && !spec.paused) steps.Append(archive.steps);
   out.actions = std::move(steps.actions);
   out.wake_at = steps.wake_at;
   return out;

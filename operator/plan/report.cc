@@ -438,6 +438,7 @@ Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& 
   report.supported_format = decided.format.supported;
   report.functions_version = decided.functions.in_force;
   report.restore = decided.restore.report;
+  report.archive = decided.archive.state;
   report.flawed_since = decided.repairs.flawed_since;
   report.down_by_update = FindDownByUpdate(seen, view);
   ReportShards(spec, view, &report);
@@ -445,6 +446,7 @@ Report MakeReport(const CollectionSpec& spec, const Observed& seen, const View& 
   for (const auto& [key, wait] : decided.steps.waits) report.waits.push_back(wait);
 
   auto& out = report.conditions;
+  if (decided.archive.condition) out.push_back(*decided.archive.condition);
   out.push_back(Available(spec, seen, view, decided.restore));
   out.push_back(Balanced(spec, seen, view, report));
   out.push_back(decided.repairs.condition);

@@ -6,6 +6,7 @@
 
 #include "common/time.h"
 #include "operator/manifest/collection_spec.h"
+#include "operator/plan/archive.h"
 #include "operator/plan/conditions.h"
 #include "operator/plan/format.h"
 #include "operator/plan/functions.h"
@@ -27,6 +28,7 @@ struct Decisions {
   const std::string& down_blocked;
   const std::vector<Problem>& problems;
   const Steps& steps;
+  const ArchivePlan& archive;
 };
 
 // Tolerates unknown observations.

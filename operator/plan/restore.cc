@@ -106,6 +106,9 @@ std::string RestoreDigest(const CollectionSpec& spec, const RestoreSpec& restore
   if (!at.provider.empty() || !at.encryption_secret.empty())
     text += fmt::format("\n{}\n{}\n{}", at.provider, at.encryption_secret, at.encryption_entry);
   if (restore.skip_damaged) text += "\nskipDamaged";
+  if (restore.has_target()) text += fmt::format("\n{}\n{}", restore.time, restore.point);
+  if (const auto& work = restore.work_location)
+    text += fmt::format("\n{}\n{}", work->url, work->claim_name);
   return fmt::format("{:08x}", Crc32c(restore.allow_partial ? text + "\nallowPartial" : text));
 }
 
@@ -147,8 +150,8 @@ class RestorePlanner {
     plan_.unrecorded = plan_.restored && !seen_.recorded_restore;
     // The record is missing after an adoption, and the backup's functions depend on it.
     if (plan_.unrecorded && topology != nullptr) plan_.actions.emplace_back(RecordRestore{});
-    const RestoreRun::State run = seen_.restore_run.state;
-    if ((run == RestoreRun::kRunning || run == RestoreRun::kEnded) &&
+    const CtlRun::State run = seen_.restore_run.state;
+    if ((run == CtlRun::kRunning || run == CtlRun::kEnded) &&
         (!plan_.unfinished || !spec_.restore_from || !spec_.restore_from->location)) {
       plan_.actions.emplace_back(StopRestore{});
     }
@@ -246,13 +249,13 @@ class RestorePlanner {
                  RestoreReport* report) {
     const std::string unsupported = WhyEtalonctlCannot(EtalonctlVersionOf(spec_), restore);
     if (!unsupported.empty()) return Stall("Failed", "spec.restoreFrom." + unsupported);
-    const RestoreRun& run = seen_.restore_run;
+    const CtlRun& run = seen_.restore_run;
     StartRestore start{restore, RestoreDigest(spec_, restore, location), 0};
-    if (run.state == RestoreRun::kUnknown) {
+    if (run.state == CtlRun::kUnknown) {
       Await("Starting", "the state of `etalonctl restore` cannot be read", "");
       return;
     }
-    if (run.state == RestoreRun::kNone || run.digest != start.digest) {
+    if (run.state == CtlRun::kNone || run.digest != start.digest) {
       Await("Starting", "starting `etalonctl restore`", "");
       Start(std::move(start));
       return;
@@ -260,19 +263,22 @@ class RestorePlanner {
     FollowFailures(report);
     if (!report->failure.empty()) {
       ReportFailure(*report);
-    } else if (run.state == RestoreRun::kRunning && !run.message.empty()) {
+    } else if (run.state == CtlRun::kRunning && !run.message.empty()) {
       Await("Starting", "`etalonctl restore` has not started yet: " + run.message, "");
     } else if (survey_.backups.empty()) {
-      Await("Starting", "`etalonctl restore` is looking for the backup", "");
+      Await("Starting",
+            restore.has_target() ? "`etalonctl restore` is rebuilding the state from the archive"
+                                 : "`etalonctl restore` is looking for the backup",
+            "");
     } else {
       Await("Loading", Progress(), "the routers start once every shard is loaded");
     }
-    if (run.state == RestoreRun::kEnded) Retry(std::move(start), *report);
+    if (run.state == CtlRun::kEnded) Retry(std::move(start), *report);
   }
 
   // A failure stays in the report during the next run, so that the conditions do not flap.
   void FollowFailures(RestoreReport* report) const {
-    const RestoreRun& run = seen_.restore_run;
+    const CtlRun& run = seen_.restore_run;
     const std::optional<RestoreReport>& last = seen_.last.restore;
     report->first_failed_attempt = run.attempt;
     if (last && !last->failure.empty() && last->first_failed_attempt <= run.attempt &&
@@ -281,7 +287,7 @@ class RestorePlanner {
       report->permanent = last->permanent;
       report->first_failed_attempt = last->first_failed_attempt;
     }
-    if (run.state != RestoreRun::kEnded) return;
+    if (run.state != CtlRun::kEnded) return;
     report->permanent =
         run.exit_code > 0 && run.exit_code <= kHighestExitCode && run.exit_code != kRetryExitCode;
     if (run.exit_code == 0) {
@@ -293,8 +299,8 @@ class RestorePlanner {
   }
 
   std::uint32_t FailuresWithoutProgress(const RestoreReport& report) const {
-    const RestoreRun& run = seen_.restore_run;
-    return run.attempt - report.first_failed_attempt + (run.state == RestoreRun::kEnded ? 1 : 0);
+    const CtlRun& run = seen_.restore_run;
+    return run.attempt - report.first_failed_attempt + (run.state == CtlRun::kEnded ? 1 : 0);
   }
 
   void ReportFailure(const RestoreReport& report) {

@@ -87,7 +87,7 @@ class RestorePlanning : public ::testing::Test {
     f_.seen.function_check = std::make_shared<FunctionCheck>(FunctionCheck{a.functions, {}});
   }
   void Execute(const StartRestore& a) {
-    f_.seen.restore_run = {RestoreRun::kRunning, a.digest, a.attempt};
+    f_.seen.restore_run = {CtlRun::kRunning, a.digest, a.attempt};
   }
   void Execute(const StopRestore& /*a*/) { f_.seen.restore_run = {}; }
   template <class Other>
@@ -127,13 +127,13 @@ class RestorePlanning : public ::testing::Test {
     Load(1, 10);
   }
   void EndRun(int exit_code, std::string message) {
-    f_.seen.restore_run.state = RestoreRun::kEnded;
+    f_.seen.restore_run.state = CtlRun::kEnded;
     f_.seen.restore_run.exit_code = exit_code;
     f_.seen.restore_run.message = std::move(message);
   }
   int SecondsUntilRetry() {
     int seconds = 0;
-    for (Step(); f_.seen.restore_run.state == RestoreRun::kEnded && seconds < 1000; Step()) {
+    for (Step(); f_.seen.restore_run.state == CtlRun::kEnded && seconds < 1000; Step()) {
       f_.now += std::chrono::seconds(1);
       ++seconds;
     }
@@ -175,7 +175,7 @@ TEST_F(RestorePlanning, ServesNothingUntilEveryLeaderIsDone) {
   EXPECT_THAT(Says(), StartsWith("False Bootstrapping"));
   Settle();
   EXPECT_THAT(RestoringForms(), ElementsAre(true, true));
-  EXPECT_EQ(f_.seen.restore_run.state, RestoreRun::kRunning);
+  EXPECT_EQ(f_.seen.restore_run.state, CtlRun::kRunning);
   Load(0, 10);
   Load(1, 3);
   Settle();
@@ -234,7 +234,7 @@ TEST_F(RestorePlanning, RemovingTheFieldAfterAnyRoundNeverServesAnEmptyCollectio
     Settle();
     EXPECT_THAT(RestoringForms(), ElementsAre(true, true)) << rounds;
     EXPECT_FALSE(f_.Topology().complete()) << rounds;
-    EXPECT_EQ(f_.seen.restore_run.state, RestoreRun::kNone);
+    EXPECT_EQ(f_.seen.restore_run.state, CtlRun::kNone);
     EXPECT_THAT(Says(), AllOf(StartsWith("False WaitingForUser"), HasSubstr("removed too early")));
   }
 }
@@ -412,10 +412,10 @@ TEST_F(RestorePlanning, StartsNoEtalonctlThatLacksAFlag) {
   f_.spec.restore_from = RestoreSpec{BackupLocation{.url = "s3://b/p", .provider = "GCS"}};
   Settle();
   EXPECT_THAT(Says(), HasSubstr("spec.restoreFrom.location.provider needs etalonctl 0.3.0"));
-  EXPECT_EQ(f_.seen.restore_run.state, RestoreRun::kNone);
+  EXPECT_EQ(f_.seen.restore_run.state, CtlRun::kNone);
   f_.spec.jobs_image = "mirror/etalonctl:0.3.0";
   Step();
-  EXPECT_EQ(f_.seen.restore_run.state, RestoreRun::kRunning);
+  EXPECT_EQ(f_.seen.restore_run.state, CtlRun::kRunning);
 }
 
 TEST_F(RestorePlanning, CreatesTheBackupsSpacesWithTheirTtl) {

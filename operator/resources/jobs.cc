@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "common/crc32c.h"
 #include "kube/api/json.h"
 #include "operator/manifest/backup_arguments.h"
 #include "operator/plan/etalonctl_version.h"
@@ -19,9 +20,12 @@ namespace {
 constexpr char kJobsSection[] = "jobs";
 // The chart's NetworkPolicies admit pods with this label to the storages.
 constexpr char kAdminOfLabel[] = "etalon.dev/admin-of";
+// Marks the pods that mount a claim with backups. Its value is a checksum of the claim's name.
+constexpr char kBackupClaimLabel[] = "etalon.dev/backup-claim";
 constexpr char kAdminDirectory[] = "/etalon/admin";
 constexpr char kCredentialsDirectory[] = "/etalon/s3";
 constexpr char kClaimDirectory[] = "/etalon/backups";
+constexpr char kWorkDirectory[] = "/etalon/work";
 constexpr char kEncryptionDirectory[] = "/etalon/encryption";
 constexpr char kTemporaryDirectory[] = "/etalon/tmp";
 constexpr int kJobRetries = 4;
@@ -50,6 +54,17 @@ void MountInJob(Json volume, const char* path, bool read_only, Json* pod) {
   (*pod)["containers"][0]["volumeMounts"].push_back(
       {{"name", volume.at("name")}, {"mountPath", path}, {"readOnly", read_only}});
   (*pod)["volumes"].push_back(std::move(volume));
+}
+
+// An archiver holds its claim all the time, and only pods on its node can share a ReadWriteOnce
+// volume with it. This is a preference, because other volumes do not need it.
+void PreferNodeOfClaim(const std::string& claim, Json* labels, Json* pod) {
+  const std::string checksum = fmt::format("{:08x}", Crc32c(claim));
+  (*labels)[kBackupClaimLabel] = checksum;
+  const Json term = {{"topologyKey", "kubernetes.io/hostname"},
+                     {"labelSelector", {{"matchLabels", {{kBackupClaimLabel, checksum}}}}}};
+  (*pod)["affinity"]["podAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"].push_back(
+      {{"weight", 100}, {"podAffinityTerm", term}});
 }
 
 Json EtalonctlContainer(const JobContext& context, const Owner& owner,
@@ -107,6 +122,7 @@ Json EtalonctlTemplate(const JobContext& context, const std::string& component,
   Json labels = {{kCollectionLabel, owner.name}, {kComponentLabel, component}};
   AddUserSettings(owner, kJobsSection, labels, &pod);
   labels[kAdminOfLabel] = owner.name;
+  if (!location.claim_name.empty()) PreferNodeOfClaim(location.claim_name, &labels, &pod);
   return {{"metadata",
            {{"labels", PodLabels(owner, kJobsSection, labels)},
             {"annotations", PodAnnotations(owner, kJobsSection)}}},
@@ -124,16 +140,11 @@ Json RetryingJobSpec(Json pod_template, std::uint64_t deadline_seconds) {
           {"template", std::move(pod_template)}};
 }
 
-Json CreateJobSpec(const JobContext& context, const BackupSpec& backup,
+Json CreateJobSpec(const JobContext& context, BackupSpec backup,
                    const std::vector<std::string>& flags) {
-  std::vector<std::string> command = {
-      "backup", "create", fmt::format("--deadline={}", backup.deadline_seconds),
-      fmt::format("--max-bytes-per-second={}", backup.max_bytes_per_second)};
-  command.insert(command.end(), flags.begin(), flags.end());
-  if (backup.verify) command.emplace_back("--verify");
-  if (backup.recheck_seconds)
-    command.push_back(fmt::format("--recheck-seconds={}", *backup.recheck_seconds));
-  command = LocationArguments(std::move(command), backup.location, PathsInPod(backup.location));
+  // A version that cannot archive must still back up.
+  if (!EtalonctlCanArchive(EtalonctlVersion(context.settings))) backup.continuous.reset();
+  const auto command = CreateArguments(backup, flags, PathsInPod(backup.location));
   return RetryingJobSpec(EtalonctlTemplate(context, kBackupComponent, backup.location, command),
                          backup.deadline_seconds);
 }
@@ -197,7 +208,7 @@ std::string EtalonctlVersion(const Json& settings) {
 std::string ScheduleName(const std::string& collection) { return collection + "-backup"; }
 
 Json BackupCronJob(const JobContext& context, const BackupSpec& backup) {
-  std::vector<std::string> flags = {"--label=schedule"};
+  std::vector<std::string> flags = {kScheduleLabelFlag};
   if (backup.keep_last != 0) flags.push_back(fmt::format("--keep-last={}", backup.keep_last));
   if (backup.keep_seconds != 0)
     flags.push_back(fmt::format("--keep-seconds={}", backup.keep_seconds));
@@ -250,10 +261,50 @@ Json DeletionJob(const JobContext& context, const kube::Meta& resource,
 
 Json RestoreJob(const JobContext& context, const std::string& name, const RestoreSpec& restore) {
   const BackupLocation location = restore.location.value_or(BackupLocation());
-  const Json pod_template = EtalonctlTemplate(context, kRestoreComponent, location,
-                                              RestoreArguments(restore, PathsInPod(location)));
+  const BackupLocation work = restore.work_location.value_or(BackupLocation());
+  // A pod that has the same claim in two volumes does not start.
+  const bool mounts_work = !work.claim_name.empty() && work.claim_name != location.claim_name;
+  BackupPaths paths = PathsInPod(location);
+  paths.work_directory =
+      fmt::format("{}/{}", mounts_work ? kWorkDirectory : kClaimDirectory, work.url);
+  Json pod_template =
+      EtalonctlTemplate(context, kRestoreComponent, location, RestoreArguments(restore, paths));
+  if (mounts_work) {
+    MountInJob(
+        {{"name", "etalon-work"}, {"persistentVolumeClaim", {{"claimName", work.claim_name}}}},
+        kWorkDirectory, false, &pod_template["spec"]);
+  }
   return JobNamed(context.owner, name, kRestoreComponent,
                   {{"backoffLimit", 0}, {"template", pod_template}});
+}
+
+Json BaseJob(const JobContext& context, const std::string& name, const BackupSpec& backup) {
+  const Json pod_template = EtalonctlTemplate(context, kBackupComponent, backup.location,
+                                              BaseArguments(backup, PathsInPod(backup.location)));
+  return JobNamed(context.owner, name, kBackupComponent,
+                  {{"activeDeadlineSeconds", backup.deadline_seconds},
+                   {"backoffLimit", 0},
+                   {"template", pod_template}});
+}
+
+std::string ArchiverName(const std::string& collection) { return collection + "-archiver"; }
+
+Json ArchiverDeployment(const JobContext& context, const BackupSpec& backup) {
+  Json pod_template = EtalonctlTemplate(context, kArchiverComponent, backup.location,
+                                        ArchiveArguments(backup, PathsInPod(backup.location)));
+  pod_template["spec"]["restartPolicy"] = "Always";
+  const Json selector = {{kCollectionLabel, context.owner.name},
+                         {kComponentLabel, kArchiverComponent}};
+  Json out = Child(context.owner, "apps/v1", "Deployment", ArchiverName(context.owner.name),
+                   kArchiverComponent);
+  // An old pod would hold a ReadWriteOnce volume, and its reports would hide that the new one does
+  // not start.
+  out["spec"] = {{"replicas", 1},
+                 {"revisionHistoryLimit", 1},
+                 {"strategy", {{"type", "Recreate"}}},
+                 {"selector", {{"matchLabels", selector}}},
+                 {"template", std::move(pod_template)}};
+  return Sealed(std::move(out));
 }
 
 }  // namespace etalon::controller

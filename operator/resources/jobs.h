@@ -1,4 +1,5 @@
-// The Jobs that run etalonctl to create, delete and restore backups. Pure.
+// The Jobs that run etalonctl to create, delete and restore backups, and the archiver's
+// Deployment. Pure.
 #pragma once
 
 #include <array>
@@ -54,5 +55,11 @@ Json DeletionJob(const JobContext& context, const kube::Meta& resource,
 
 // Runs once, without a deadline. `restore` must have a location.
 Json RestoreJob(const JobContext& context, const std::string& name, const RestoreSpec& restore);
+// Creates the base of a new window of the archive. It runs once.
+Json BaseJob(const JobContext& context, const std::string& name, const BackupSpec& backup);
+
+std::string ArchiverName(const std::string& collection);  // "orders-archiver"
+// `backup` must be continuous.
+Json ArchiverDeployment(const JobContext& context, const BackupSpec& backup);
 
 }  // namespace etalon::controller

@@ -20,6 +20,7 @@ inline constexpr char kRecordComponent[] = "record";
 inline constexpr char kBackupComponent[] = "backup";
 inline constexpr char kDeletionComponent[] = "backup-deletion";
 inline constexpr char kRestoreComponent[] = "restore";
+inline constexpr char kArchiverComponent[] = "archiver";
 // What is on record, in the label of its ConfigMap: "topology", "settings", "form", "doomed",
 // "identity", "format", "restore", "size".
 inline constexpr char kRecordLabel[] = "etalon.dev/record";

@@ -101,10 +101,21 @@ TEST(Resources, GoldenJobs) {
   const JobContext secured{Orders(), JobSettings(Orders()), {"seed-0:7100", "seed-1:7100"}, true};
   ExpectGolden("backup-schedule",
                BackupCronJob(secured, {.location = s3, .schedule = "0 3 * * *", .keep_last = 7}));
+  ExpectGolden("archiver",
+               ArchiverDeployment(secured, {.location = s3, .continuous = ContinuousSpec()}));
   const JobContext openshift{Orders(), JobSettings(OnOpenShift()), {"seed-0:7100"}};
   ExpectGolden("restore-job-openshift",
                RestoreJob(openshift, "orders-restore",
                           {BackupLocation{.url = "-daily", .claim_name = "backups"}, "", "old"}));
+}
+
+TEST(Resources, AWorkLocationInTheClaimOfTheSourceIsMountedOnce) {
+  const RestoreSpec restore{.location = BackupLocation{.url = "daily", .claim_name = "c"},
+                            .time = "latest",
+                            .work_location = BackupLocation{.url = "work", .claim_name = "c"}};
+  const std::string job = RestoreJob({Orders(), JobSettings(Orders())}, "r", restore).dump();
+  EXPECT_NE(job.find("--work-location=/etalon/backups/work"), std::string::npos);
+  EXPECT_EQ(job.find("claimName"), job.rfind("claimName"));
 }
 
 TEST(Resources, AUserCanMoveTheTemporaryFilesOfJobs) {

@@ -331,6 +331,10 @@ Status FakeCluster::Do(const FetchFunctions&) { return Refused("no Lua here"); }
 
 Status FakeCluster::Do(const RecordRestore&) { return Refused("no backups here"); }
 Status FakeCluster::Do(const StartRestore&) { return Refused("no backups here"); }
+Status FakeCluster::Do(const StartArchiver&) { return Refused("no backups here"); }
+Status FakeCluster::Do(const StopArchiver&) { return Refused("no backups here"); }
+Status FakeCluster::Do(const StartBase&) { return Refused("no backups here"); }
+Status FakeCluster::Do(const StopBase&) { return Refused("no backups here"); }
 Status FakeCluster::Do(const StopRestore&) { return Refused("no backups here"); }
 
 Status FakeCluster::Do(const Verify&) { return Refused("version 0.3.0 has no such call"); }

@@ -113,6 +113,10 @@ class FakeCluster {
   Status Do(const RecordVolumeSize&) { return Internal("volumes have no size here"); }
   Status Do(const StartRestore& action);
   Status Do(const StopRestore& action);
+  Status Do(const StartArchiver& action);
+  Status Do(const StopArchiver& action);
+  Status Do(const StartBase& action);
+  Status Do(const StopBase& action);
   Status Do(const Form& action);
   Status Do(const ChangeMember& action);
   Status Do(const TransferLeader& action);

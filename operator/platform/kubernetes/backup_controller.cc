@@ -225,11 +225,17 @@ Result<Json> BackupController::JobFor(const kube::Backup& backup, const Work& wo
         ParseQuantity(rate->is_string() ? rate->get<std::string>() : rate->dump())
             .value_or(run.max_bytes_per_second);
   }
+  const Json usual = BackupSectionOf(LivingCollection(cluster_, work.collection));
+  const bool elsewhere =
+      usual.contains("location") && usual.at("location") != facts.status.at("location");
+  if (!elsewhere && usual.contains("continuous")) {
+    ContinuousSpec& continuous = run.continuous.emplace();
+    continuous.max_age_seconds =
+        usual.at("continuous").value("maxAgeSeconds", continuous.max_age_seconds);
+  }
   Json job = BackupJob(context, backup.meta, run, facts.spec.value("full", false),
                        facts.spec.value("allowPartial", false), facts.status.contains("request"));
-  const Json usual = BackupSectionOf(LivingCollection(cluster_, work.collection));
-  if (usual.contains("location") && usual.at("location") != facts.status.at("location"))
-    job["metadata"]["annotations"][kOtherLocationAnnotation] = "true";
+  if (elsewhere) job["metadata"]["annotations"][kOtherLocationAnnotation] = "true";
   return job;
 }
 

@@ -92,9 +92,7 @@ void KubernetesPlatform::Carry(SteadyTime, const Action& action, Done done) {
   }
   if (std::holds_alternative<RecordRestore>(action))
     return AddRecord(RecordName(owner_.name, "restore", 1), "restore", "true", std::move(done));
-  if (const auto* a = std::get_if<StartRestore>(&action))
-    return restore_jobs_.Start(*a, std::move(done));
-  if (std::holds_alternative<StopRestore>(action)) return restore_jobs_.Stop(std::move(done));
+  if (etalonctl_.Carry(action, &done)) return;
   if (const auto* a = std::get_if<DeleteShard>(&action)) return Delete(*a, std::move(done));
   if (const auto* a = std::get_if<controller::Adopt>(&action))
     return Adopt(a->collection, std::move(done));

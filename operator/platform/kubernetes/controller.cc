@@ -89,7 +89,7 @@ std::vector<CollectionFacts> Controller::Collections() const {
   const double now = std::chrono::duration<double>(wall_()).count();
   for (const auto& [group, managed] : managed_) {
     out.push_back({managed->meta.ns, managed->meta.name, &managed->node->report(),
-                   managed->progress.last(), now, managed->schedule->Metrics()});
+                   managed->progress.last(), now, managed->schedule->Metrics(), clock_.Now()});
   }
   return out;
 }

@@ -40,10 +40,11 @@ bool IsObstructed(const kube::Pod& pod, int exit_code) {
   });
 }
 
-// Whether no further attempt should follow. The planner repeats a restore with a new Job.
+// Whether no further attempt should follow. The planner repeats a restore or a base with a new Job.
 bool IsLastAttempt(const kube::Job& job, int exit_code) {
   return exit_code == 0 || std::ranges::count(kPermanentExitCodes, exit_code) != 0 ||
-         job.meta.Label(kComponentLabel) == kRestoreComponent;
+         job.meta.Label(kComponentLabel) == kRestoreComponent ||
+         !job.meta.Annotation(RunAnnotation(kBasePurpose, "digest")).empty();
 }
 
 std::string InitTrouble(const kube::Container& init) {
@@ -89,6 +90,10 @@ void TakeResult(const kube::ContainerEnd& end, JobOutcome* out) {
 }
 
 }  // namespace
+
+std::string RunAnnotation(std::string_view purpose, std::string_view what) {
+  return fmt::format("etalon.dev/{}-{}", purpose, what);
+}
 
 bool HasFlag(const Json& object, const char* key) {
   const auto found = object.find(key);

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "operator/platform/kubernetes/cluster.h"
 #include "operator/platform/kubernetes/event_reader.h"
@@ -18,6 +19,12 @@ namespace etalon::controller {
 
 // Events are not watched, so the reader of an unfinished Job looks again after this time.
 inline constexpr Duration kJobPoll = std::chrono::seconds(3);
+
+// The Jobs that the planner repeats by itself have one of these in their names and annotations.
+inline constexpr char kRestorePurpose[] = "restore";
+inline constexpr char kBasePurpose[] = "base";
+// Such as "etalon.dev/restore-digest".
+std::string RunAnnotation(std::string_view purpose, std::string_view what);
 
 struct JobOutcome {
   enum State : std::uint8_t {

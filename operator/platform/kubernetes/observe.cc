@@ -102,7 +102,7 @@ Observed KubernetesPlatform::Observe(SteadyTime now) {
   const RecordReader::ConfigMaps records = inventory_.Records();
   records_.Read(owner_.name, records, &seen);
   seen.last_growth = LastGrowth(owner_.name, records, wall_());
-  seen.restore_run = restore_jobs_.Observe(now);
+  etalonctl_.Observe(now, &seen);
   topology_.reset();
   if (const Topologies* all = seen.topologies.get())
     topology_ = all->empty() ? 0 : all->rbegin()->first;

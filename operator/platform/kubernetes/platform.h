@@ -19,13 +19,13 @@
 
 #include "operator/node/platform.h"
 #include "operator/platform/kubernetes/children.h"
+#include "operator/platform/kubernetes/ctl_workloads.h"
 #include "operator/platform/kubernetes/desired_objects.h"
 #include "operator/platform/kubernetes/function_watch.h"
 #include "operator/platform/kubernetes/pod_diagnosis.h"
 #include "operator/platform/kubernetes/process_reader.h"
 #include "operator/platform/kubernetes/records.h"
 #include "operator/platform/kubernetes/replica_starter.h"
-#include "operator/platform/kubernetes/restore_jobs.h"
 #include "operator/platform/kubernetes/status.h"
 #include "operator/platform/kubernetes/volumes.h"
 
@@ -115,7 +115,7 @@ class KubernetesPlatform final : public Platform {
   ProcessReader processes_{cluster_, inventory_, findings_, wall_};
   PodDiagnosis diagnosis_{cluster_, inventory_, findings_};
   RecordReader records_;
-  RestoreJobs restore_jobs_{cluster_, inventory_, children_, [this] { return WithSpec(); }};
+  CtlWorkloads etalonctl_{cluster_, owner_, inventory_, children_, [this] { return WithSpec(); }};
   std::shared_ptr<const FunctionWatch> function_watch_;
   std::function<bool()> mounted_ = [] { return false; };
   std::function<void(const Event&)> tell_ = [](const Event&) {};

@@ -7,6 +7,7 @@
 #include <cmath>
 
 #include "operator/metrics/progress.h"
+#include "operator/plan/archive.h"
 #include "operator/plan/changes.h"
 #include "operator/plan/restore_damage.h"
 #include "operator/resources/labels.h"
@@ -72,6 +73,13 @@ Json ChangesStatus(const Report& report) {
   if (!report.changes) return nullptr;
   Json out = ChangesJson(*report.changes);
   out.emplace("spanSeconds", nullptr);  // In a merge patch, this removes an outdated value.
+  return out;
+}
+
+Json ArchiveStatus(const Report& report) {
+  if (!report.archive) return nullptr;
+  Json out = ArchiveJson(*report.archive);
+  for (const char* key : {"window", "hasBase", "archivedUntil"}) out.emplace(key, nullptr);
   return out;
 }
 
@@ -197,6 +205,7 @@ Json StatusOf(const Report& report, const StatusInput& input) {
       {"shards", std::move(shards)},
       {"spaces", SpacesStatus(report, input)},
       {"changes", ChangesStatus(report)},
+      {"archive", ArchiveStatus(report)},
       {"routers",
        {{"replicas", report.wanted_routers},
         {"readyReplicas", report.ready_routers},
@@ -273,7 +282,8 @@ std::vector<Event> EventsOf(const Told& before, const Report& now) {
     const char* type;
     ConditionStatus bad;  // the status that is a warning
   };
-  constexpr std::array<Watched, 10> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
+  constexpr std::array<Watched, 11> kWatched = {{{"Ready", ConditionStatus::kUnknown},  // none
+                                                 {"Archiving", ConditionStatus::kFalse},
                                                  {"Available", ConditionStatus::kFalse},
                                                  {"Damaged", ConditionStatus::kTrue},
                                                  {kFunctionsReady, ConditionStatus::kFalse},

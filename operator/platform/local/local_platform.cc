@@ -25,6 +25,19 @@ std::string AddressOf(const ProcessRecord& record) {
   return JoinHostPort(record.host, record.port);
 }
 
+CtlRunner::Paths CtlPaths(const LocalOptions& options, const Records& records, const char* log) {
+  return {.program = options.bin_dir + "/etalonctl",
+          .data = options.data_dir,
+          .manifest = options.manifest,
+          .secrets = records.SecretsPath(),
+          .log = records.LogPath(log)};
+}
+
+Status Stopped(CtlRunner* runner) {
+  runner->Stop();
+  return OkStatus();
+}
+
 }  // namespace
 
 LocalPlatform::LocalPlatform(LocalOptions options, Records records, Random random, Logger& log)
@@ -33,11 +46,9 @@ LocalPlatform::LocalPlatform(LocalOptions options, Records records, Random rando
       records_(std::move(records)),
       random_(random),
       log_(log),
-      restore_({.program = options_.bin_dir + "/etalonctl",
-                .data = options_.data_dir,
-                .manifest = options_.manifest,
-                .secrets = records_.SecretsPath(),
-                .log = records_.LogPath("restore")}) {
+      restore_(CtlPaths(options_, records_, "restore")),
+      archiver_(CtlPaths(options_, records_, "archiver")),
+      base_(CtlPaths(options_, records_, "base")) {
   const std::map<std::string, ProcessRecord> known = records_.processes();
   for (const auto& [name, record] : known) {
     if (record.port == 0) continue;
@@ -104,10 +115,14 @@ Observed LocalPlatform::Observe(SteadyTime now) {
   seen.recorded_format = records_.format();
   seen.recorded_restore = records_.restored();
   seen.restore_run = restore_.Observe();
-  if (backup_wanted_) {
-    seen.problems.push_back({Problem::kNoEffect, "NoEffect",
-                             "spec.backup has no effect, because scheduled backups need "
-                             "Kubernetes: remove it, and run `etalonctl backup create` instead"});
+  seen.archiver = archiver_.Observe();
+  seen.base_run = base_.Observe();
+  if (backup_ && (!backup_->continuous || !backup_->schedule.empty())) {
+    seen.problems.push_back(
+        {Problem::kNoEffect, "NoEffect",
+         fmt::format("spec.backup{} has no effect, because scheduled backups need Kubernetes: "
+                     "remove it, and run `etalonctl backup create` instead",
+                     backup_->continuous ? ".schedule" : "")});
   }
   seen.programs = programs_;
   seen.function_source = function_source_;
@@ -292,10 +307,11 @@ Status LocalPlatform::Do(SteadyTime now, const Action& action) {
   if (const auto* a = std::get_if<RecordFormat>(&action)) return records_.AddFormat(a->format);
   if (std::holds_alternative<RecordRestore>(action)) return records_.AddRestored();
   if (const auto* a = std::get_if<StartRestore>(&action)) return restore_.Start(*a);
-  if (std::holds_alternative<StopRestore>(action)) {
-    restore_.Stop();
-    return OkStatus();
-  }
+  if (std::holds_alternative<StopRestore>(action)) return Stopped(&restore_);
+  if (const auto* a = std::get_if<StartArchiver>(&action)) return archiver_.Start(*a);
+  if (std::holds_alternative<StopArchiver>(action)) return Stopped(&archiver_);
+  if (const auto* a = std::get_if<StartBase>(&action)) return base_.Start(*a);
+  if (std::holds_alternative<StopBase>(action)) return Stopped(&base_);
   if (const auto* a = std::get_if<DeleteShard>(&action)) return Delete(now, *a);
   if (const auto* a = std::get_if<controller::Adopt>(&action)) return Adopt(now, a->collection);
   return Status(Code::kUnimplemented, Reason::kNone,
@@ -426,7 +442,7 @@ std::vector<Endpoint> LocalPlatform::Endpoints() const {
 }
 
 void LocalPlatform::StopAll() {
-  restore_.Stop();
+  for (CtlRunner* runner : {&restore_, &archiver_, &base_}) runner->Stop();
   const auto any = [this] {
     bool alive = false;
     for (const auto& [name, record] : records_.processes()) {

@@ -16,8 +16,8 @@
 #include "common/logger.h"
 #include "common/random.h"
 #include "operator/node/platform.h"
+#include "operator/platform/local/ctl_runner.h"
 #include "operator/platform/local/records.h"
-#include "operator/platform/local/restore_runner.h"
 #include "operator/platform/local/volume_watch.h"
 
 namespace etalon::controller {
@@ -81,8 +81,8 @@ class LocalPlatform final : public Platform {
     function_source_ = std::move(source);
   }
   void SetSecurity(LocalSecurity security) { security_ = std::move(security); }
-  // Whether the spec has `backup`, which this platform reports as having no effect.
-  void SetBackupWanted(bool wanted) { backup_wanted_ = wanted; }
+  // This platform runs no schedule, and reports that.
+  void SetBackup(std::optional<BackupSpec> backup) { backup_ = std::move(backup); }
   CollectionId collection() const { return records_.collection(); }
   std::vector<Endpoint> Endpoints() const;  // of those that are to run; by name
   // SIGTERM to all, SIGKILL to those that are left after the grace; blocks until all are gone.
@@ -126,8 +126,10 @@ class LocalPlatform final : public Platform {
   Records records_;
   Random random_;
   Logger& log_;
-  RestoreRunner restore_;
-  bool backup_wanted_ = false;
+  CtlRunner restore_;
+  CtlRunner archiver_;
+  CtlRunner base_;
+  std::optional<BackupSpec> backup_;
   std::map<std::string, std::string> zones_;
   ProgramVersions programs_;
   std::shared_ptr<const FunctionSource> function_source_;

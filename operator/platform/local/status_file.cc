@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/plan/archive.h"
 #include "operator/plan/changes.h"
 
 namespace etalon::controller {
@@ -104,6 +105,7 @@ std::string StatusJson(const Report& report, const StatusContext& context) {
     out["spaces"].push_back(std::move(entry));
   }
   if (report.changes) out["changes"] = ChangesJson(*report.changes);
+  if (report.archive) out["archive"] = ArchiveJson(*report.archive);
   // Messages quote file names, which need not be UTF-8.
   return out.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
 }

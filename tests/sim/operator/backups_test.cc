@@ -1,6 +1,7 @@
 // Backups and restores on a simulated Kubernetes. It has no Job controller, so the tests create the
 // pods of Jobs and end them.
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -505,6 +506,107 @@ TEST_F(BackupsTest, ANewOperatorKeepsTheListOfDamagedBuckets) {
   Tamper(kube::kCollections, "orders", {{"status", status}});
   kube.StartOperator();
   EXPECT_TRUE(Says("Restored", "spec.restoreFrom.location" + list));
+}
+
+class ArchiveTest : public BackupsTest {
+ protected:
+  static Json Continuous() {
+    Json spec = Spec(1, 1);
+    spec["changes"] = Json::object();
+    spec["backup"] = {{"location", Json::parse(kLocationText)}, {"continuous", Json::object()}};
+    return spec;
+  }
+  Json Archiver() const { return Get(kube::kDeployments, "orders-archiver"); }
+  // No archiver runs here. This sends its report, and lets an interval pass.
+  void Report(std::uint64_t window, bool needs_base) {
+    storage::Node& node = *kube.storage("orders-shard-0-0");
+    v1::NodeMessage message;
+    message.set_collection(node.identity().collection.value());
+    v1::JournalRequest& request =
+        *message.mutable_admin_call()->mutable_request()->mutable_read_journal();
+    request.set_kind(v1::JournalRequest::REPORT);
+    request.mutable_cursor()->set_shard(node.identity().shard.value());
+    request.mutable_archive()->set_archived_millis(archived_millis_ += 30'000);
+    request.mutable_archive()->set_window(window);
+    request.mutable_archive()->set_needs_base(needs_base);
+    node.OnMessage("archiver", Lane::kControl, message.SerializeAsString());
+    Settle(30);
+  }
+
+  std::uint64_t archived_millis_ = 0;
+};
+
+TEST_F(ArchiveTest, TheDeploymentFollowsTheSpecAndIsRepaired) {
+  ASSERT_TRUE(Start(Continuous()));
+  Set("/backup/location/url", "hourly");
+  Settle();
+  EXPECT_THAT(Archiver().dump(), HasSubstr("/etalon/backups/hourly"));
+  Set("/jobs/image", "ctl:next");
+  Settle();
+  Tamper(kube::kDeployments, "orders-archiver", {{"spec", {{"replicas", 0}}}});
+  EXPECT_EQ(Archiver()["spec"]["replicas"], 1);
+  EXPECT_THAT(Archiver().dump(), HasSubstr("ctl:next"));
+  Request("manual");
+  EXPECT_THAT(JobNamed("manual").dump(), HasSubstr("--keep-changes-seconds=691200"));
+  Set("/backup/continuous", nullptr);
+  Settle();
+  EXPECT_TRUE(Archiver().is_null());
+  EXPECT_FALSE(kube.Object("orders")["status"].contains("archive"));
+  EXPECT_EQ(kube.Condition("orders", "Archiving"), "");
+}
+
+TEST_F(ArchiveTest, ABaseIsRetriedAndAHealthyArchiveCausesNoWrites) {
+  ASSERT_TRUE(Start(Continuous()));
+  Report(1, true);
+  EXPECT_THAT(JobNamed("orders-base").dump(), HasSubstr("--require-base"));
+  EndJob(JobNamed("orders-base"), 4, R"({"error": "the store is down"})");
+  Report(1, true);
+  EXPECT_TRUE(Says("Archiving", "it failed: the store is down"));
+  EXPECT_TRUE(kube.IsReady("orders"));
+  const Json second = JobNamed("orders-base");
+  EndJob(second, 0, kBackupResult);
+  RestartOperator();
+  EXPECT_EQ(JobNamed("orders-base")["metadata"]["uid"], second["metadata"]["uid"]);
+  Report(1, false);
+  EXPECT_TRUE(Says("Archiving", "True"));
+  EXPECT_THAT(JobsNamed(""), IsEmpty());
+  EXPECT_EQ(BackupStatus()["lastSuccess"]["backupID"], kBackupId);
+  kube.server.ForgetWrites();
+  RestartOperator();
+  for (int i = 0; i < 4; ++i) Report(1, false);
+  EXPECT_THAT(kube.Written(), Not(HasSubstr("deployments")));
+  EXPECT_THAT(kube.Written(), Not(HasSubstr("archivedUntil\":\"")));
+  kube.server.ForgetWrites();
+  Report(1, false);
+  EXPECT_EQ(kube.Written(), "");
+}
+
+TEST_F(ArchiveTest, AForeignDeploymentStaysAndTheCollectionIsReady) {
+  const Json foreign = ForeignObject(kube::kDeployments, "orders-archiver", Disguise::kNone);
+  ASSERT_EQ(kube.server.Create(kube::kDeployments, foreign).status, 201);
+  ASSERT_TRUE(Start(Continuous()));
+  EXPECT_TRUE(Says("Archiving", "the archiver does not run"));
+  Settle(60);
+  EXPECT_TRUE(kube.IsReady("orders"));
+  Set("/backup", nullptr);
+  Settle();
+  EXPECT_EQ(Archiver()["spec"], foreign["spec"]);
+}
+
+TEST_F(ArchiveTest, ARejectedTimeIsShownAndCanBeCorrected) {
+  Json spec = Continuous();
+  spec["restoreFrom"] = {{"location", Json::parse(kLocationText)}, {"time", "2030-01-01 0:00 Z"}};
+  kube.StartOperator();
+  kube.Make("orders", spec);
+  ASSERT_TRUE(Says("Restored", "rebuilding the state"));
+  EndJob(JobNamed("orders-restore"), 1, R"({"error": "the nearest valid time is T"})");
+  for (const char* type : {"Restored", "Stalled"})
+    EXPECT_TRUE(Says(type, "nearest valid time is T"));
+  EXPECT_TRUE(Archiver().is_null());
+  Set("/restoreFrom/time", "latest");
+  Settle();
+  EXPECT_THAT(JobNamed("orders-restore").dump(), HasSubstr("--time=latest"));
+  EXPECT_THAT(kube.Condition("orders", "Restored"), Not(HasSubstr("nearest")));
 }
 
 }  // namespace

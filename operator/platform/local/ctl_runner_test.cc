@@ -1,4 +1,4 @@
-#include "operator/platform/local/restore_runner.h"
+#include "operator/platform/local/ctl_runner.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,14 +14,14 @@
 namespace etalon::controller {
 namespace {
 
-class RestoreRunnerTest : public ::testing::Test {
+class CtlRunnerTest : public ::testing::Test {
  protected:
   void UseScript(const std::string& script) {
     ASSERT_TRUE(ReplaceFile(program_, "#!/bin/sh\n" + script + "\n").ok());
     ASSERT_EQ(::chmod(program_.c_str(), 0755), 0);
   }
-  RestoreRun AwaitEnd() {
-    for (int i = 0; i < 6000 && runner_.Observe().state == RestoreRun::kRunning; ++i) {
+  CtlRun AwaitEnd() {
+    for (int i = 0; i < 6000 && runner_.Observe().state == CtlRun::kRunning; ++i) {
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
     }
     return runner_.Observe();
@@ -30,11 +30,11 @@ class RestoreRunnerTest : public ::testing::Test {
   TempDir dir_;
   const std::string program_ = dir_.path() + "/etalonctl";
   const std::string log_ = dir_.path() + "/log";
-  RestoreRunner runner_{{program_, "/data", "/m/orders.yaml", "/secrets", log_}};
+  CtlRunner runner_{{program_, "/data", "/m/orders.yaml", "/secrets", log_}};
   StartRestore start_{{BackupLocation{.url = "s3://b/$(p)", .credentials_secret = "keys"}}, "d", 0};
 };
 
-TEST_F(RestoreRunnerTest, RunsEachAttemptOnceAndReportsItsOwnError) {
+TEST_F(CtlRunnerTest, RunsEachAttemptOnceAndReportsItsOwnError) {
   EXPECT_FALSE(runner_.Start(start_).ok()) << "the program is missing";
   UseScript(R"(echo "$4 $7"; echo '{"error": "denied"}' >"${5#*=}"; exit 1)");
   for (int i = 0; i < 2; ++i) {
@@ -50,7 +50,7 @@ TEST_F(RestoreRunnerTest, RunsEachAttemptOnceAndReportsItsOwnError) {
   EXPECT_EQ(runner_.Observe().exit_code, -1);
 }
 
-TEST_F(RestoreRunnerTest, TakesTheEncryptionKeyFromTheDirectoryOfItsSecret) {
+TEST_F(CtlRunnerTest, TakesTheEncryptionKeyFromTheDirectoryOfItsSecret) {
   UseScript(R"(echo "$4")");
   start_.restore.location =
       BackupLocation{.url = "d", .encryption_secret = "vault", .encryption_entry = "backups"};
@@ -59,12 +59,30 @@ TEST_F(RestoreRunnerTest, TakesTheEncryptionKeyFromTheDirectoryOfItsSecret) {
   EXPECT_EQ(*ReadFile(log_), "--encryption-key=/secrets/vault/backups\n");
 }
 
-TEST_F(RestoreRunnerTest, StopsARunInProgress) {
+TEST_F(CtlRunnerTest, StopsARunInProgress) {
   UseScript("exec sleep 600");
   ASSERT_TRUE(runner_.Start(start_).ok());
-  EXPECT_EQ(runner_.Observe().state, RestoreRun::kRunning);
+  EXPECT_EQ(runner_.Observe().state, CtlRun::kRunning);
   runner_.Stop();
-  EXPECT_EQ(runner_.Observe().state, RestoreRun::kNone);
+  EXPECT_EQ(runner_.Observe().state, CtlRun::kNone);
+}
+
+TEST_F(CtlRunnerTest, ResolvesDirectoriesAgainstTheManifest) {
+  UseScript(R"(echo "$@" | sed 's/--result-file=[^ ]* //')");
+  const BackupSpec backup{.location = {.url = "b"}, .continuous = ContinuousSpec{2, 9}};
+  start_.restore = {
+      .location = backup.location, .point = "p", .work_location = BackupLocation{.url = "w"}};
+  ASSERT_TRUE(runner_.Start(start_).ok());
+  AwaitEnd();
+  ASSERT_TRUE(runner_.Start(StartArchiver{backup, "a"}).ok());
+  AwaitEnd();
+  ASSERT_TRUE(runner_.Start(StartBase{backup, "b"}).ok());
+  AwaitEnd();
+  EXPECT_EQ(*ReadFile(log_),
+            "--data /data restore --point=p --work-location=/m/w -- /m/b\n"
+            "--data /data backup archive --interval=2 -- /m/b\n"
+            "--data /data backup create --deadline=21600 --max-bytes-per-second=104857600 "
+            "--label=schedule --require-base --keep-changes-seconds=9 -- /m/b\n");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "operator/platform/kubernetes/restore_jobs.h"
+#include "operator/platform/kubernetes/run_jobs.h"
 
 #include <fmt/format.h>
 
@@ -12,13 +12,9 @@
 namespace etalon::controller {
 namespace {
 
-constexpr char kRestoreDigestAnnotation[] = "etalon.dev/restore-digest";
-constexpr char kRestoreAttemptAnnotation[] = "etalon.dev/restore-attempt";
-// Orders the Jobs that exist at the same time. Their timestamps have only whole seconds.
-constexpr char kRestoreOrderAnnotation[] = "etalon.dev/restore-order";
 constexpr char kJobSettingsAnnotation[] = "etalon.dev/job-settings";
 
-std::uint32_t AnnotatedNumber(const kube::Job& job, const char* annotation) {
+std::uint32_t AnnotatedNumber(const kube::Job& job, const std::string& annotation) {
   const std::string text = job.meta.Annotation(annotation);
   std::uint32_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);
@@ -31,41 +27,43 @@ std::string JobSettingsDigest(const Owner& owner) {
 
 }  // namespace
 
-RestoreJobs::RestoreJobs(const Cluster& cluster, const Inventory& inventory, Children& children,
-                         std::function<Owner()> owner)
-    : cluster_(cluster),
+RunJobs::RunJobs(const char* purpose, const Cluster& cluster, const Inventory& inventory,
+                 Children& children, std::function<Owner()> owner)
+    : purpose_(purpose),
+      cluster_(cluster),
       inventory_(inventory),
       children_(children),
       owner_(std::move(owner)),
       reader_(cluster) {}
 
-std::vector<const kube::Job*> RestoreJobs::Jobs() const {
+std::vector<const kube::Job*> RunJobs::Jobs() const {
   std::vector<const kube::Job*> out;
   for (const auto& [name, job] : cluster_.jobs.In(inventory_.group())) {
-    if (job.meta.Label(kComponentLabel) == kRestoreComponent && !job.meta.deleting &&
+    if (!job.meta.Annotation(RunAnnotation(purpose_, "digest")).empty() && !job.meta.deleting &&
         inventory_.Child(kube::kJobs, name) != nullptr) {
       out.push_back(&job);
     }
   }
-  std::stable_sort(out.begin(), out.end(), [](const kube::Job* a, const kube::Job* b) {
-    return AnnotatedNumber(*a, kRestoreOrderAnnotation) <
-           AnnotatedNumber(*b, kRestoreOrderAnnotation);
+  // The timestamps of Jobs that exist at the same time have only whole seconds.
+  const std::string order = RunAnnotation(purpose_, "order");
+  std::stable_sort(out.begin(), out.end(), [&order](const kube::Job* a, const kube::Job* b) {
+    return AnnotatedNumber(*a, order) < AnnotatedNumber(*b, order);
   });
   return out;
 }
 
-RestoreRun RestoreJobs::Observe(SteadyTime now) {
-  if (cluster_.jobs.stale()) return {.state = RestoreRun::kUnknown};
+CtlRun RunJobs::Observe(SteadyTime now) {
+  if (cluster_.jobs.stale()) return {.state = CtlRun::kUnknown};
   const std::vector<const kube::Job*> jobs = Jobs();
   if (jobs.empty()) return {};
   const kube::Job& job = *jobs.back();
   const JobOutcome outcome = reader_.Read(job, now);
   reader_.EndRound();
-  RestoreRun out{.state = outcome.ended() ? RestoreRun::kEnded : RestoreRun::kRunning,
-                 .digest = job.meta.Annotation(kRestoreDigestAnnotation),
-                 .attempt = AnnotatedNumber(job, kRestoreAttemptAnnotation),
-                 .exit_code = outcome.state == JobOutcome::kSucceeded ? 0 : outcome.exit_code,
-                 .message = outcome.message};
+  CtlRun out{.state = outcome.ended() ? CtlRun::kEnded : CtlRun::kRunning,
+             .digest = job.meta.Annotation(RunAnnotation(purpose_, "digest")),
+             .attempt = AnnotatedNumber(job, RunAnnotation(purpose_, "attempt")),
+             .exit_code = outcome.state == JobOutcome::kSucceeded ? 0 : outcome.exit_code,
+             .message = outcome.message};
   // The planner does not know these settings, and a pod with a wrong image would wait for ever. It
   // replaces a run that has another digest.
   if (outcome.state != JobOutcome::kActive || outcome.starting) {
@@ -75,20 +73,21 @@ RestoreRun RestoreJobs::Observe(SteadyTime now) {
   return out;
 }
 
-void RestoreJobs::Start(const StartRestore& action, Children::Done done) {
+void RunJobs::Start(const std::string& digest, std::uint32_t attempt, const Builder& build,
+                    Children::Done done) {
   const Owner owner = owner_();
   const std::string settings = JobSettingsDigest(owner);
-  const std::string name = fmt::format("{}-restore-{:08x}-{}", owner.name,
-                                       Crc32c(action.digest + settings), action.attempt % 100'000);
+  const std::string name = fmt::format("{}-{}-{:08x}-{}", owner.name, purpose_,
+                                       Crc32c(digest + settings), attempt % 100'000);
   const std::vector<const kube::Job*> jobs = Jobs();
   const std::uint32_t order =
-      jobs.empty() ? 0 : AnnotatedNumber(*jobs.back(), kRestoreOrderAnnotation) + 1;
-  Json job = RestoreJob(JobContextOf(owner, inventory_), name, action.restore);
-  job["metadata"]["annotations"].update(
-      {{kRestoreDigestAnnotation, action.digest},
-       {kRestoreAttemptAnnotation, std::to_string(action.attempt)},
-       {kRestoreOrderAnnotation, std::to_string(order)},
-       {kJobSettingsAnnotation, settings}});
+      jobs.empty() ? 0 : AnnotatedNumber(*jobs.back(), RunAnnotation(purpose_, "order")) + 1;
+  Json job = build(JobContextOf(owner, inventory_), name);
+  Json& annotations = job["metadata"]["annotations"];
+  annotations[RunAnnotation(purpose_, "digest")] = digest;
+  annotations[RunAnnotation(purpose_, "attempt")] = std::to_string(attempt);
+  annotations[RunAnnotation(purpose_, "order")] = std::to_string(order);
+  annotations[kJobSettingsAnnotation] = settings;
   const Children::Step create = [this, name, job, ref = OwnerRef(owner)](Children::Done next) {
     children_.Read(kube::kJobs, name,
                    [this, job, ref, next = std::move(next)](const Result<Json>& live) mutable {
@@ -107,7 +106,7 @@ void RestoreJobs::Start(const StartRestore& action, Children::Done done) {
   Children::InTurn({create, remove}, std::move(done));
 }
 
-void RestoreJobs::RemoveAllBut(const std::string& name, Children::Done done) {
+void RunJobs::RemoveAllBut(const std::string& name, Children::Done done) {
   std::vector<Children::Step> steps;
   for (const kube::Job* job : Jobs()) {
     if (job->meta.name == name) continue;

@@ -1,18 +1,21 @@
-// Runs `etalonctl restore` as a child process, which ends with the operator. The next operator
-// starts another run, and that resumes the restore.
+// Runs one command of etalonctl as a child process, which ends with the operator. The next operator
+// starts another run, and that resumes the work.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/status.h"
+#include "operator/manifest/backup_arguments.h"
 #include "operator/plan/actions.h"
 #include "operator/plan/observed.h"
 #include "operator/platform/local/child_process.h"
 
 namespace etalon::controller {
 
-class RestoreRunner {
+class CtlRunner {
  public:
   struct Paths {
     std::string program;   // etalonctl
@@ -22,21 +25,25 @@ class RestoreRunner {
     std::string log;
   };
 
-  explicit RestoreRunner(Paths paths) : paths_(std::move(paths)) {}
-  ~RestoreRunner() { Stop(); }
-  RestoreRunner(const RestoreRunner&) = delete;
-  RestoreRunner& operator=(const RestoreRunner&) = delete;
+  explicit CtlRunner(Paths paths) : paths_(std::move(paths)) {}
+  ~CtlRunner() { Stop(); }
+  CtlRunner(const CtlRunner&) = delete;
+  CtlRunner& operator=(const CtlRunner&) = delete;
 
   Status Start(const StartRestore& action);
+  Status Start(const StartArchiver& action);
+  Status Start(const StartBase& action);
   void Stop();
-  RestoreRun Observe();
+  CtlRun Observe();
 
  private:
   std::string ResultPath() const { return paths_.log + ".result"; }
+  BackupPaths PathsOf(const BackupLocation& location) const;
+  Status Run(std::vector<std::string> arguments, const std::string& digest, std::uint32_t attempt);
 
   const Paths paths_;
   ProcessId process_;  // Set until it is reaped.
-  RestoreRun run_;
+  CtlRun run_;
 };
 
 }  // namespace etalon::controller
