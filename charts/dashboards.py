@@ -89,6 +89,8 @@ COLLECTION = [
     (6, "lines", "Backup duration", "s", [(f"max(etalon_backup_last_duration_seconds{{{OF}}})", "duration")], {}),
     (6, "lines", "Backup size", "bytes", [(f"max by (size) (etalon_backup_last_size_bytes{{{OF}}})", "{{size}}")], {}),
     (6, "lines", "Restore progress", "percentunit", [(f"max(etalon_restore_progress_ratio{{{OF}}})", "loaded")], {}),
+    (12, "lines", "Age of the archive", "s", [(f"time() - max(etalon_archive_timestamp_seconds{{{OF}}})", "age")], {}),
+    (12, "lines", "Archive without a base", "none", [(f"max(etalon_archive_base_missing{{{OF}}})", "missing")], {}),
 ]
 
 ROUTER = [

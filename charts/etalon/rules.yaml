@@ -196,10 +196,11 @@ groups:
       summary: '{{ $labels.shard }} of {{ $labels.collection }} keeps its changes for less than the retention'
       description: The size limit or a full disk shortens its journal, so readers expire sooner. Raise the limit, or lower the retention.
       runbook_url: docs/runbooks/EtalonJournalTruncated.md
-  # Any lag is a large part of a journal that has just begun, so one below a minute does not count.
+  # Any lag is a large part of a journal that has just begun, so one below a minute does not count. The archiver lags by design,
+  # and has its own alert.
   - alert: EtalonConsumerLagging
     expr: |
-      max by (namespace, collection, consumer) ((etalon_journal_consumer_lag_seconds > 60)
+      max by (namespace, collection, consumer) ((etalon_journal_consumer_lag_seconds{consumer!="etalon:archiver"} > 60)
         / on (namespace, collection, replica) group_left etalon_journal_span_seconds) > 0.75
     for: 5m
     labels: {severity: warning}
@@ -304,6 +305,30 @@ groups:
       summary: 'Expired backups of {{ $labels.collection }} are not deleted'
       description: The last scheduled backup succeeded, but its retention failed, so the location keeps growing. Check status.backup.retention.
       runbook_url: docs/runbooks/EtalonBackupRetentionFailed.md
+  # Without any report, the time counts from when the operator began to expect one.
+  - alert: EtalonArchiveTooOld
+    expr: |
+      time() - (max by (namespace, collection) (etalon_archive_timestamp_seconds)
+          or max by (namespace, collection) (etalon_archive_start_timestamp_seconds))
+        > clamp_min(4 * max by (namespace, collection) (etalon_archive_interval_seconds), 300)
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The changes of {{ $labels.collection }} have not been archived for {{ $value | humanizeDuration }}'
+      description: A lost shard would lose them, and they cannot be restored to a time. Check the Archiving condition.
+      runbook_url: docs/runbooks/EtalonArchiveTooOld.md
+  # The archiver notices a new base only in its next interval.
+  - alert: EtalonArchiveNoBase
+    expr: |
+      max by (namespace, collection) (etalon_archive_base_missing) == 1
+        unless time() - max by (namespace, collection) (etalon_backup_last_success_timestamp_seconds)
+          < 2 * max by (namespace, collection) (etalon_archive_interval_seconds)
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The archived changes of {{ $labels.collection }} have no base'
+      description: They cannot be restored until a backup succeeds. Check the Archiving condition.
+      runbook_url: docs/runbooks/EtalonArchiveNoBase.md
 
 - name: etalon-operator
   rules:

@@ -159,6 +159,7 @@ def troubles():
     for fires, lag, span in ({"EtalonConsumerLagging"}, 200, 240), (set(), 15000, 21600), (set(), 20, 20):
         yield fires, {f'etalon_journal_consumer_lag_seconds{{{STORAGE}0", consumer="index"}}': WRONG.format(0, lag),
                       f'etalon_journal_consumer_lag_seconds{{{STORAGE}0", consumer="cache"}}': "0x140",
+                      f'etalon_journal_consumer_lag_seconds{{{STORAGE}0", consumer="etalon:archiver"}}': f"{span}x140",
                       f'etalon_journal_span_seconds{{{STORAGE}0"}}': f"{span}x140",
                       f'etalon_journal_span_seconds{{{OF}, shard="shard-1", replica="orders-shard-1-0"}}': "100x140"}
     yield {"EtalonReshardingStuck"}, {f"etalon_reshard_remaining_buckets{{{OF}}}": WRONG.format(0, 70)}
@@ -183,6 +184,15 @@ def troubles():
     yield {"EtalonBackupTooOld"}, {start: "-93000x140", success: "_x100 6000x40"}  # It has never succeeded.
     yield set(), {start: "0x140", success: "-900000x140"}  # It was resumed a moment ago.
     yield set(), {success: "-900000x140"}  # There is no schedule.
+    archived, expected, interval, no_base = (
+        f"etalon_archive_{name}{{{OF}}}" for name in ("timestamp_seconds", "start_timestamp_seconds", "interval_seconds", "base_missing"))
+    for fires, seconds, times in (({"EtalonArchiveTooOld"}, 30, "0+60x9 540x89 6000+60x40"),
+                                  ({"EtalonArchiveTooOld"}, 30, "_x100 6000+60x40"),  # The archiver has never reported.
+                                  (set(), 30, "-280+60x140"), (set(), 3600, "0x140")):
+        yield fires, {archived: times, expected: "300x140", interval: f"{seconds}x140"}
+    yield {"EtalonArchiveNoBase"}, {no_base: WRONG.format(0, 1), interval: "30x140", success: "0x140"}
+    yield {"EtalonArchiveNoBase"}, {no_base: WRONG.format(0, 1), interval: "30x140"}
+    yield set(), {no_base: WRONG.format(0, 1), interval: "3600x140", success: "_x20 1200x120"}  # The next report is not due.
     for check in ("verification", "retention"):
         for values in (WRONG.format(0, 1), "_x10 1x84 stale _x4 0x40"):  # In the second, the operator is down for a while.
             yield {f"EtalonBackup{check.title()}Failed"}, {f"etalon_backup_{check}_failed{{{OF}}}": values}
@@ -401,7 +411,7 @@ class Live(unittest.TestCase):
                 query = query.replace('="$namespace"', '=~".+"')
             query = query.replace("$namespace", namespace).replace("$collection", collection).replace("$__rate_interval", "1m")
             # What is compared with something may be empty. Retries, backups, restores and journals appear once there was one.
-            if re.search(r'\) [=<>]+ \d|status!="True"|retries|etalon_backup_|etalon_restore_|etalon_journal_', query):
+            if re.search(r'\) [=<>]+ \d|status!="True"|retries|etalon_backup_|etalon_archive_|etalon_restore_|etalon_journal_', query):
                 continue
             # A fallback would hide a query that matches nothing. Only Ready may need it here, for a moment.
             if 'status="True"' not in query:
