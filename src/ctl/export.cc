@@ -15,6 +15,7 @@
 #include <thread>
 #include <utility>
 
+#include "backup/archive/find_state.h"
 #include "backup/export/backup_export.h"
 #include "backup/repository/damage_check.h"
 #include "backup/salvage/salvage.h"
@@ -57,7 +58,8 @@ class ExportOutput {
   }
 
   // `backup_id` is empty for a live collection.
-  Status Commit(Format format, const backup::Gaps& gaps, const std::string& backup_id) {
+  Status Commit(Format format, const backup::Gaps& gaps, const std::string& backup_id,
+                const backup::ReplayPlan* replay = nullptr) {
     ETALON_RETURN_IF_ERROR(file_->Commit());
     nlohmann::json result = {{"records", records_}, {"file", name_}};
     if (!backup_id.empty()) result["backup"] = backup_id;
@@ -69,6 +71,7 @@ class ExportOutput {
       line +=
           fmt::format(" The export is partial: {}.", text::Printable(described, described.size()));
     }
+    DescribeState(replay, &line, &result);
     if (name_ == "-") {
       std::fprintf(stderr, "%s\n", line.c_str());
     } else {
@@ -133,7 +136,9 @@ Status CopyBackupToOutput(ExportOutput output, BackupRuntime& runtime, Format fo
   s3.interrupted = [&runtime] { return runtime.Interrupted(); };
   ETALON_ASSIGN_OR_RETURN(const auto store,
                           backup::OpenStore(options.location, std::move(s3), /*create=*/false));
-  ETALON_ASSIGN_OR_RETURN(const auto found, backup::FindBackup(*store, runtime, options.selector));
+  ETALON_ASSIGN_OR_RETURN(const backup::Selector selector,
+                          SelectState(options.selector, options.state, *store, runtime));
+  ETALON_ASSIGN_OR_RETURN(const auto found, backup::FindState(*store, runtime, selector));
   ETALON_RETURN_IF_ERROR(
       backup::WithOtherBackups(found.manifest.status(), *store, runtime.UnixMillis(), found));
   const backup::Manifest& manifest = *found.manifest;
@@ -153,7 +158,7 @@ Status CopyBackupToOutput(ExportOutput output, BackupRuntime& runtime, Format fo
   runtime.EraseProgress();
   ETALON_RETURN_IF_ERROR(backup::WithOtherBackups(gaps.status(), *store, runtime.UnixMillis(),
                                                   found, selection.places()));
-  return output.Commit(format, *gaps, manifest.id);
+  return output.Commit(format, *gaps, manifest.id, manifest.replay.get());
 }
 
 }  // namespace

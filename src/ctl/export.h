@@ -9,6 +9,7 @@
 #include "backup/repository/catalog.h"
 #include "backup/stores/s3_options.h"
 #include "common/status.h"
+#include "ctl/backup/past_state.h"
 #include "ctl/open_target.h"
 #include "ctl/output.h"
 #include "ctl/target.h"
@@ -24,6 +25,7 @@ struct ExportOptions {
   std::string location;
   backup::S3Options s3;
   backup::Selector selector;
+  StateFlags state;
   bool skip_damaged = false;
 
   // Only ExportSalvage uses these: the shard's name, and addresses as in BackupOptions.

@@ -53,6 +53,7 @@ inline void AddExportOptions(CLI::App* sub, ExportOptions* options) {
       ->check(NotEmpty());
   sub->add_flag("--skip-damaged", options->skip_damaged,
                 "Leave out damaged files and name their buckets, instead of stopping");
+  AddStateOptions(sub, &options->state);
   AddStoreOptions(sub, &options->s3);
   const std::vector<CLI::Option*> all = sub->get_options();
   for (std::size_t i = first_dependent; i < all.size(); ++i) all[i]->needs(from);

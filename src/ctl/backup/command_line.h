@@ -49,7 +49,7 @@ inline CLI::App* AddBackupVerb(CLI::App* parent, BackupVerb verb, const char* na
   AddStoreOptions(sub, &options->s3);
   sub->add_option("--result-file", options->result_file, "Write the outcome here as JSON")
       ->type_name("FILE");
-  if (verb != BackupVerb::kCreate) {
+  if (verb != BackupVerb::kCreate && verb != BackupVerb::kArchive && verb != BackupVerb::kPoint) {
     sub->add_option("--source", options->selector.source,
                     "Consider only backups of the collection with this name or ID")
         ->check(NotEmpty());
@@ -57,15 +57,32 @@ inline CLI::App* AddBackupVerb(CLI::App* parent, BackupVerb verb, const char* na
   return sub;
 }
 
+// `duration` holds the default.
+inline void AddSecondsOption(CLI::App* sub, const char* name, const std::string& about, int most,
+                             Duration* duration) {
+  sub->add_option_function<int>(
+         name, [duration](const int& seconds) { *duration = std::chrono::seconds(seconds); },
+         about + " (default: " + std::to_string(*duration / std::chrono::seconds(1)) + ")")
+      ->check(CLI::Range(1, most).description(""));
+}
+
 // For export and backup create. `patience` holds the default.
 inline void AddPartialOptions(CLI::App* sub, bool* allow_partial, Duration* patience) {
   sub->add_flag("--allow-partial", *allow_partial,
                 "Skip the buckets that stay unavailable and name them, instead of failing");
-  sub->add_option_function<int>(
-         "--wait", [patience](const int& seconds) { *patience = std::chrono::seconds(seconds); },
-         "Seconds to wait for unavailable buckets (default: " +
-             std::to_string(*patience / std::chrono::seconds(1)) + ")")
-      ->check(CLI::Range(1, 86400).description(""));
+  AddSecondsOption(sub, "--wait", "Seconds to wait for unavailable buckets", 86400, patience);
+}
+
+// For restore, refill and export.
+inline void AddStateOptions(CLI::App* sub, StateFlags* state) {
+  sub->add_option("--time", state->time,
+                  "Apply archived changes up to this time, which needs a zone, or 'latest'")
+      ->type_name("TIME")
+      ->check(NotEmpty());
+  sub->add_option("--point", state->point, "Apply archived changes up to this restore point")
+      ->type_name("NAME")
+      ->check(NotEmpty())
+      ->excludes("--time");
 }
 
 // For export and backup create.
@@ -122,9 +139,16 @@ inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
   sub->add_option("--keep-seconds", options->retention.keep_seconds,
                   "Afterwards, keep backups this young; with --keep-last, either rule keeps")
       ->check(CLI::Range(std::int64_t{0}, kMaxSeconds).description(""));
+  sub->add_option("--keep-changes-seconds", options->keep_changes_seconds,
+                  "Afterwards, keep archived changes from the oldest base this young (default: "
+                  "from the oldest base)")
+      ->check(CLI::Range(std::int64_t{0}, kMaxSeconds).description(""));
+  sub->add_flag("--require-base", create.require_base,
+                "Fail unless archived changes can be applied to the backup");
   AddSalvageOption(sub, &options->salvage)
       ->excludes("--from-leaders", "--max-bytes-per-second", "--workers", "--backup-format",
-                 "--request", "--keep-last", "--keep-seconds");
+                 "--request", "--keep-last", "--keep-seconds", "--keep-changes-seconds",
+                 "--require-base");
 }
 
 // For restore and refill. `missing` is the state in which they leave what a partial backup lacks.
@@ -138,25 +162,46 @@ inline void AddLoadOptions(CLI::App* sub, const std::string& missing, BackupOpti
       ->needs("--backup");
   sub->add_flag("--skip-damaged", options->skip_damaged,
                 "Leave out damaged files and name their buckets, instead of stopping");
+  AddStateOptions(sub, &options->state);
+}
+
+inline void AddArchiveCommands(CLI::App* group, BackupOptions* options) {
+  AddSecondsOption(AddBackupVerb(group, BackupVerb::kArchive, "archive",
+                                 "Archive the collection's changes until interrupted", options),
+                   "--interval", "Seconds between uploads", 3600, &options->interval);
+  CLI::App* point = AddBackupVerb(group, BackupVerb::kPoint, "point",
+                                  "Name the current state, and wait until it is archived", options);
+  point->add_option("name", options->state.point, "The name of the restore point")->required();
+  AddSecondsOption(point, "--wait", "Seconds to wait for the archiver", 86400,
+                   &options->create.patience);
 }
 
 // `app` must have the options that select a collection.
 inline void AddBackupCommands(CLI::App* app, BackupOptions* options) {
   app->add_option("--storage", options->storages,
-                  "For backup create, restore and --salvage: connect to this storage; repeatable")
+                  "For backup, restore and --salvage: connect to this storage; repeatable")
       ->type_name("HOST:PORT")
       ->allow_extra_args(false)
       ->excludes("--data", "--router", "--collection", "--user");
   std::string& id = options->selector.backup;
-  CLI::App* group = app->add_subcommand("backup", "Create, list, verify, hold or delete backups");
+  CLI::App* group =
+      app->add_subcommand("backup", "Manage backups, archived changes and restore points");
   group->require_subcommand(1);
   AddCreateOptions(
       AddBackupVerb(group, BackupVerb::kCreate, "create", "Back up the collection", options),
       options);
-  AddBackupVerb(group, BackupVerb::kList, "list", "List the backups, oldest first", options);
-  AddBackupVerb(group, BackupVerb::kVerify, "verify", "Read a backup back and check it", options)
-      ->add_option("id", id, "The backup (default: the newest complete one)")
+  AddArchiveCommands(group, options);
+  AddBackupVerb(group, BackupVerb::kList, "list",
+                "List the backups, oldest first, and the recoverable times", options)
+      ->add_flag("--archive", options->archive,
+                 "List only the recoverable times and the restore points");
+  CLI::App* verify = AddBackupVerb(group, BackupVerb::kVerify, "verify",
+                                   "Read a backup back and check it", options);
+  verify
+      ->add_option("id", id,
+                   "The backup (default: the newest complete one, and the archived changes)")
       ->check(NotEmpty());
+  verify->add_flag("--archive", options->archive, "Check the archived changes also with an ID");
   CLI::App* remove =
       AddBackupVerb(group, BackupVerb::kDelete, "delete",
                     "Delete a backup and the files that no other one needs", options);
@@ -171,10 +216,16 @@ inline void AddBackupCommands(CLI::App* app, BackupOptions* options) {
   AddBackupVerb(group, BackupVerb::kRelease, "release", "Allow its deletion again", options)
       ->add_option("id", id, "The backup")
       ->required();
-  AddLoadOptions(
+  CLI::App* restore =
       AddBackupVerb(app, BackupVerb::kRestore, "restore",
-                    "Load a backup into a new collection that has spec.restoreFrom", options),
-      "empty", options);
+                    "Load a backup into a new collection that has spec.restoreFrom", options);
+  AddLoadOptions(restore, "empty", options);
+  restore
+      ->add_option(
+          "--work-location", options->work_location,
+          "With --time or --point: where to write the temporary backup (default: the location)")
+      ->type_name("LOCATION")
+      ->check(NotEmpty());
   CLI::App* refill = AddBackupVerb(app, BackupVerb::kRefill, "refill",
                                    "Load the buckets that no shard has from a backup", options);
   AddLoadOptions(refill, "unavailable", options);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdint>
 #include <cstdio>
 #include <filesystem>
 #include <memory>
@@ -11,16 +12,19 @@
 #include <system_error>
 #include <utility>
 
+#include "backup/archive/change_retention.h"
+#include "backup/rebuild/restore_state.h"
 #include "backup/repository/damage_check.h"
 #include "backup/repository/dates.h"
 #include "backup/repository/holds.h"
 #include "backup/repository/states.h"
 #include "backup/repository/verify.h"
-#include "backup/restore/restore.h"
 #include "backup/salvage/salvage.h"
 #include "backup/stores/open_store.h"
 #include "backup/stores/s3_store.h"
 #include "common/text/utf8.h"
+#include "ctl/backup/archive_commands.h"
+#include "ctl/backup/archiver_command.h"
 #include "ctl/backup/listing.h"
 #include "ctl/backup/result_file.h"
 #include "ctl/backup/runtime.h"
@@ -73,6 +77,15 @@ std::string MissingDirectory(const std::string& location) {
   return text::Printable(missing.string(), kMaxBytes);
 }
 
+// The options of a restore serve both of its locations, of which only one may be in S3.
+backup::S3Options OptionsFor(const std::string& location, const std::string& other_location,
+                             backup::S3Options s3) {
+  if (location.starts_with(backup::kS3Scheme) || !other_location.starts_with(backup::kS3Scheme)) {
+    return s3;
+  }
+  return {.encryption_key_file = s3.encryption_key_file};
+}
+
 // Each command prints its result, and returns the content of the result file.
 class BackupCommand {
  public:
@@ -85,13 +98,16 @@ class BackupCommand {
     if (verb == BackupVerb::kCreate) {
       ETALON_RETURN_IF_ERROR(backup::CheckCreateOptions(options_.create));
     }
-    if (verb == BackupVerb::kCreate || verb == BackupVerb::kRestore) {
+    if (verb == BackupVerb::kCreate || verb == BackupVerb::kRestore || verb == BackupVerb::kPoint) {
       ETALON_ASSIGN_OR_RETURN(collection_, OpenStorages(target_, options_.storages, timeout_));
     }
     if (verb == BackupVerb::kCreate) store_deadline_ = runtime_.Now() + options_.create.deadline;
     const std::string missing_directory = MissingDirectory(options_.location);
-    ETALON_ASSIGN_OR_RETURN(store_, backup::OpenStore(options_.location, StoreOptions(),
-                                                      /*create=*/verb == BackupVerb::kCreate));
+    ETALON_ASSIGN_OR_RETURN(
+        store_,
+        backup::OpenStore(options_.location,
+                          OptionsFor(options_.location, options_.work_location, StoreOptions()),
+                          /*create=*/verb == BackupVerb::kCreate));
     switch (verb) {
       case BackupVerb::kCreate:
         return Create(missing_directory);
@@ -108,11 +124,17 @@ class BackupCommand {
         return Restore();
       case BackupVerb::kRefill:
         return Refill();
+      case BackupVerb::kPoint:
+        return Archive().CreatePoint(collection_, options_.state.point, options_.create.patience);
+      case BackupVerb::kArchive:
+        break;
     }
     return Internal("unknown command");
   }
 
  private:
+  ArchiveCommands Archive() { return {*store_, runtime_, format_}; }
+
   backup::S3Options StoreOptions() {
     backup::S3Options s3 = options_.s3;
     // Nobody sits waiting for these, and a failure would cost much work.
@@ -148,6 +170,7 @@ class BackupCommand {
     result["verified"] = manifest->verified_millis != 0;
     result["damagedFiles"] = manifest->damaged_files;
     if (manifest->verified_millis != 0) line += " It is verified.";
+    if (manifest->cuts) line += " It is a base for archived changes.";
     if (!options_.salvage.empty()) {
       result["salvageComplete"] = !manifest->gaps.from_damage();
       line += fmt::format(
@@ -170,11 +193,13 @@ class BackupCommand {
                  &result);
     }
     const Result<std::vector<std::string>> expired = DeleteExpired(*manifest);
-    if (!expired.ok()) {
-      AddWarning("retention failed: " + expired.status().message(), &result);
-      result["retentionFailed"] = true;
-    } else if (!expired->empty()) {
+    if (expired.ok() && !expired->empty()) {
       line += " Deleted " + Count(expired->size(), "expired backup") + ".";
+    }
+    const Status cleaned = CleanArchive(*manifest);
+    if (const Status failure = expired.ok() ? cleaned : expired.status(); !failure.ok()) {
+      AddWarning("retention failed: " + failure.message(), &result);
+      result["retentionFailed"] = true;
     }
     nlohmann::json printed = result;
     if (expired.ok()) printed["expired"] = *expired;
@@ -192,6 +217,17 @@ class BackupCommand {
     return std::move(deletion.backups);
   }
 
+  Status CleanArchive(const backup::Manifest& newest) {
+    // A salvage is made in an emergency, and deletes nothing.
+    if (!options_.salvage.empty()) return OkStatus();
+    ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
+    const Status changes =
+        backup::DeleteOldChanges(*store_, runtime_, newest, options_.keep_changes_seconds).status();
+    const Status rebuilds = backup::DeleteUnusedRebuilds(*store_, runtime_);
+    runtime_.EraseProgress();
+    return changes.ok() ? rebuilds : changes;
+  }
+
   Result<nlohmann::json> List() {
     ETALON_ASSIGN_OR_RETURN(auto backups, backup::ListBackups(*store_, options_.selector.source));
     if (backups.empty()) {
@@ -203,9 +239,20 @@ class BackupCommand {
     if (const std::string dates = backup::DescribeWrongDates(backups); !dates.empty()) {
       PrintBackupError("warning: " + dates);
     }
+    const nlohmann::json result = {{"backups", backups.size()}};
+    if (options_.archive) {
+      ETALON_RETURN_IF_ERROR(Archive().List(backups, /*after_table=*/false));
+      return result;
+    }
     ETALON_RETURN_IF_ERROR(backup::ReadStates(*store_, runtime_.UnixMillis(), &backups));
     BackupTable(backups).Print(format_);
-    return nlohmann::json{{"backups", backups.size()}};
+    // Programs expect an array of backups.
+    if (format_ == Format::kJson) return result;
+    std::fflush(stdout);
+    const Status listed = Archive().List(backups, /*after_table=*/true);
+    ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
+    if (!listed.ok()) runtime_.OnWarning(listed.Annotate("cannot list the archived changes"));
+    return result;
   }
 
   Result<nlohmann::json> Verify() {
@@ -213,8 +260,17 @@ class BackupCommand {
                             backup::FindBackup(*store_, runtime_, options_.selector));
     Result<nlohmann::json> result =
         found.manifest.ok() ? Verify(*found.manifest) : found.manifest.status();
-    if (result.ok()) return result;
-    return backup::WithOtherBackups(result.status(), *store_, runtime_.UnixMillis(), found);
+    ETALON_RETURN_IF_ERROR(
+        backup::WithOtherBackups(result.status(), *store_, runtime_.UnixMillis(), found));
+    std::string line = fmt::format("Backup {} is intact: {} in {}.", found.id,
+                                   Count(found.manifest->records, "record"),
+                                   Count(result->at("files").get<std::uint64_t>(), "file"));
+    // With an ID, the exit code says whether that backup can be restored.
+    if (options_.selector.backup.empty() || options_.archive) {
+      ETALON_RETURN_IF_ERROR(Archive().Verify(found.collection, &line, &*result));
+    }
+    PrintResult(format_, line, *result);
+    return result;
   }
 
   Result<nlohmann::json> Verify(const backup::Manifest& manifest) {
@@ -229,10 +285,6 @@ class BackupCommand {
     }
     nlohmann::json result = SummarizeAndWarn(manifest);
     result["files"] = checked.files;
-    PrintResult(format_,
-                fmt::format("Backup {} is intact: {} in {}.", manifest.id,
-                            Count(manifest.records, "record"), Count(checked.files, "file")),
-                result);
     return result;
   }
 
@@ -290,12 +342,26 @@ class BackupCommand {
     return result;
   }
 
+  // Null if the restore has no other location.
+  Result<std::unique_ptr<backup::ObjectStore>> OpenWorkLocation(const backup::Selector& selector) {
+    const std::string& location = options_.work_location;
+    if (location.empty()) return std::unique_ptr<backup::ObjectStore>();
+    if (!selector.target) return InvalidArgument("--work-location needs --time or --point");
+    auto work = backup::OpenStore(location, OptionsFor(location, options_.location, StoreOptions()),
+                                  /*create=*/true);
+    if (!work.ok()) return work.status().Annotate("--work-location");
+    return work;
+  }
+
   Result<nlohmann::json> Restore() {
+    ETALON_ASSIGN_OR_RETURN(const backup::Selector selector,
+                            SelectState(options_.selector, options_.state, *store_, runtime_));
+    ETALON_ASSIGN_OR_RETURN(const auto work, OpenWorkLocation(selector));
     const Result<backup::Manifest> manifest =
-        backup::RestoreBackup(*collection_.storages, *store_, runtime_,
-                              {.selector = options_.selector,
-                               .allow_partial = options_.restore_partial,
-                               .skip_damaged = options_.skip_damaged});
+        backup::RestoreToTarget(*collection_.storages, *store_, work ? *work : *store_, runtime_,
+                                {.selector = selector,
+                                 .allow_partial = options_.restore_partial,
+                                 .skip_damaged = options_.skip_damaged});
     runtime_.EraseProgress();
     if (!manifest.ok()) return collection_.login->Explain(manifest.status());
     nlohmann::json result = SummarizeAndWarn(*manifest);
@@ -313,16 +379,19 @@ class BackupCommand {
     if (manifest->expired_records > 0) {
       line += " " + Count(manifest->expired_records, "record") + " had already expired.";
     }
+    DescribeState(manifest->replay.get(), &line, &result);
     PrintResult(format_, line, result);
     return result;
   }
 
   Result<nlohmann::json> Refill() {
+    ETALON_ASSIGN_OR_RETURN(const backup::Selector selector,
+                            SelectState(options_.selector, options_.state, *store_, runtime_));
     ETALON_ASSIGN_OR_RETURN(Target target, OpenTarget(target_, timeout_));
     ETALON_RETURN_IF_ERROR(target.login().Explain(target.Observe()));
     TargetCluster cluster(target);
     const Result<repair::Refilled> done = repair::Refill(cluster, *store_, runtime_,
-                                                         {.selector = options_.selector,
+                                                         {.selector = selector,
                                                           .allow_partial = options_.restore_partial,
                                                           .skip_damaged = options_.skip_damaged,
                                                           .lose_data = options_.lose_data});
@@ -340,6 +409,7 @@ class BackupCommand {
       line = fmt::format("Refilled {} from backup {}: {}.", Count(done->buckets, "bucket"),
                          done->backup, Count(done->records, "record"));
     }
+    DescribeState(done->replay.get(), &line, &result);
     PrintResult(format_, line, result);
     return result;
   }
@@ -359,11 +429,15 @@ Result<nlohmann::json> RunWithEmptyResultFile(const BackupOptions& options,
                                               const TargetOptions& target, Duration timeout,
                                               Format format) {
   if (!options.verb || (options.verb == BackupVerb::kRefill && !options.storages.empty())) {
-    return InvalidArgument("--storage works only with backup create, restore and --salvage");
+    return InvalidArgument("--storage works only with backup, restore and --salvage");
   }
   // A crash must not leave the result of an earlier run.
   if (!options.result_file.empty())
     ETALON_RETURN_IF_ERROR(WriteResultFile(options.result_file, ""));
+  if (options.verb == BackupVerb::kArchive) {
+    ETALON_RETURN_IF_ERROR(RunArchiverCommand(options, target, timeout));
+    return nlohmann::json::object();
+  }
   return BackupCommand(options, target, timeout, format).Run(*options.verb);
 }
 

@@ -1,6 +1,7 @@
 // etalonctl backup, restore and refill (docs/reference/etalonctl.md).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include "backup/repository/retention.h"
 #include "backup/stores/s3_options.h"
 #include "common/time.h"
+#include "ctl/backup/past_state.h"
 #include "ctl/open_target.h"
 #include "ctl/output.h"
 
@@ -24,7 +26,9 @@ enum class BackupVerb : std::uint8_t {
   kHold,
   kRelease,
   kRestore,
-  kRefill
+  kRefill,
+  kArchive,
+  kPoint
 };
 
 struct BackupOptions {
@@ -34,16 +38,22 @@ struct BackupOptions {
   std::string result_file;
   std::vector<std::string> storages;  // If not empty, they take the place of TargetOptions.
   backup::Selector selector;
+  StateFlags state;           // Its point is also the one that backup point creates.
+  std::string work_location;  // Empty means `location`.
+  bool archive = false;       // The flag of backup list and backup verify.
+  Duration interval = std::chrono::seconds(30);
   bool restore_partial = false;
   bool skip_damaged = false;
   bool lose_data = false;
   backup::CreateOptions create;
   std::string salvage;  // The shard that backup create salvages. Empty for an ordinary backup.
   backup::Retention retention;
+  std::int64_t keep_changes_seconds = 0;
 };
 
 // Runs the command, prints its result or error, and returns the exit code. After SIGINT or SIGTERM,
-// it cleans up and ends the process by that signal, unless the command has succeeded.
+// it cleans up and ends the process by that signal, unless the command has succeeded. The
+// archiver succeeds then.
 int RunBackupCommand(const BackupOptions& options, const TargetOptions& target, Duration timeout,
                      Format format);
 

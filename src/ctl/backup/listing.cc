@@ -3,6 +3,7 @@
 #include <absl/time/time.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
@@ -81,7 +82,8 @@ nlohmann::json BackupSummary(const backup::Manifest& manifest) {
                    {"storedBytes", manifest.stored_bytes},
                    {"uploadedBytes", manifest.uploaded_bytes},
                    {"startedMillis", manifest.started_millis},
-                   {"finishedMillis", manifest.finished_millis}},
+                   {"finishedMillis", manifest.finished_millis},
+                   {"base", manifest.cuts.has_value()}},
                   manifest.gaps);
 }
 
@@ -103,6 +105,7 @@ Table BackupTable(const std::vector<backup::ListedBackup>& backups) {
                                        "HEALTH",
                                        {"VERIFIED", "verifiedMillis"},
                                        "HOLD",
+                                       "BASE",
                                        "ERROR"};
   Table table(columns);
   for (const backup::ListedBackup& listed : backups) {
@@ -116,12 +119,63 @@ Table BackupTable(const std::vector<backup::ListedBackup>& backups) {
     }
     const std::vector<Cell> last = {
         HealthCell(listed.state), VerifiedCell(listed.state), HoldCell(listed.state),
+        listed.manifest.ok() ? YesNo(listed.manifest->cuts.has_value()) : Unknown(),
         listed.manifest.ok() ? None() : UntrustedCell(listed.manifest.status().message())};
     row.resize(columns.size() - last.size(), Unknown());
     row.insert(row.end(), last.begin(), last.end());
     table.Row(std::move(row));
   }
   return table;
+}
+
+std::string ArchivesText(const std::vector<backup::ArchiveSummary>& archives) {
+  Table windows({"COLLECTION", "NAME", "RECOVERABLE-FROM", "RECOVERABLE-TO", "OLDEST-BASE"});
+  Table points({"COLLECTION", "NAME", "POINT", "CREATED", "RESTORABLE"});
+  for (const backup::ArchiveSummary& archive : archives) {
+    const Cell id = ToHex(archive.collection.value());
+    const Cell name = UntrustedCell(archive.collection_name);
+    for (const backup::RecoveryWindow& window : archive.windows) {
+      windows.Row({id, name, backup::FormatArchiveTime(window.first_millis),
+                   backup::FormatArchiveTime(window.last_millis), window.base});
+    }
+    if (archive.windows.empty()) windows.Row({id, name, None(), None(), None()});
+    for (const backup::ListedPoint& point : archive.points) {
+      points.Row({id, name, UntrustedCell(point.name),
+                  backup::FormatArchiveTime(point.created_millis), YesNo(point.restorable)});
+    }
+  }
+  const bool has_points =
+      std::ranges::any_of(archives, [](const auto& archive) { return !archive.points.empty(); });
+  return windows.Text() + (has_points ? "\n" + points.Text() : "");
+}
+
+nlohmann::json ArchivesJson(const std::vector<backup::ArchiveSummary>& archives) {
+  nlohmann::json all = nlohmann::json::array();
+  for (const backup::ArchiveSummary& archive : archives) {
+    nlohmann::json windows = nlohmann::json::array();
+    for (const backup::RecoveryWindow& window : archive.windows) {
+      windows.push_back({{"firstMillis", window.first_millis},
+                         {"lastMillis", window.last_millis},
+                         {"base", window.base}});
+    }
+    nlohmann::json points = nlohmann::json::array();
+    for (const backup::ListedPoint& point : archive.points) {
+      points.push_back({{"name", point.name},
+                        {"createdMillis", point.created_millis},
+                        {"restorable", point.restorable}});
+    }
+    all.push_back({{"collection", ToHex(archive.collection.value())},
+                   {"deployment", ToHex(archive.deployment)},
+                   {"name", archive.collection_name},
+                   {"windows", std::move(windows)},
+                   {"points", std::move(points)},
+                   {"sealedMillis", archive.sealed_millis},
+                   {"seals", archive.seals},
+                   {"segments", archive.segments},
+                   {"storedBytes", archive.stored_bytes},
+                   {"damagedFiles", archive.damaged_files}});
+  }
+  return all;
 }
 
 }  // namespace etalon::ctl

@@ -11,7 +11,7 @@ namespace etalon::ctl {
 
 std::string ResultFileText(nlohmann::json result) {
   constexpr std::size_t kLimit = 2048;
-  result.erase("gaps");
+  for (const char* unbounded : {"gaps", "reachedMillis", "behind"}) result.erase(unbounded);
   const char* key = result.contains("error") ? "error" : "warning";
   const std::string message = result.value(key, "");
   // Escaping makes the text longer by a factor that depends on its content.

@@ -8,8 +8,8 @@
 
 namespace etalon::ctl {
 
-// Returns the object on one line of under 2 KiB, for which it drops "gaps" and shortens "error" and
-// "warning".
+// Returns the object on one line of under 2 KiB, for which it drops "gaps", "reachedMillis" and
+// "behind", and shortens "error" and "warning".
 std::string ResultFileText(nlohmann::json result);
 
 // Overwrites the file in place, because a container's termination log cannot be replaced.
