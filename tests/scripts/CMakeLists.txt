@@ -23,8 +23,9 @@ if(ETALON_GRPC)
   add_test(NAME clients.uwsgi COMMAND ${python} clients/python/tests/servers/run.py --bin ${PROJECT_BINARY_DIR}/bin --only ^uwsgi/created$)
   add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin sync)
   add_test(NAME clients.conformance.asyncio COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin sync asyncio)
+  add_test(NAME clients.silent_router COMMAND ${python} tests/scripts/silent_router_test.py ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(clients.go clients.python_generated clients.python clients.uwsgi clients.conformance clients.conformance.asyncio
-                       PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+                       clients.silent_router PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(clients.conformance clients.conformance.asyncio PROPERTIES RUN_SERIAL ON)
 endif()
 

@@ -2,7 +2,7 @@
 
 import time
 import unittest
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -32,7 +32,8 @@ def wait_until(condition: Callable[[], object]) -> None:
 class FakeRouter:
     """`script` holds the responses to the next calls; None withholds one. After it, calls succeed."""
 
-    def __init__(self, serves_store: bool = True, credentials: grpc.ServerCredentials | None = None) -> None:
+    def __init__(self, serves_store: bool = True, credentials: grpc.ServerCredentials | None = None,
+                 other_services: Iterable[grpc.GenericRpcHandler] = ()) -> None:
         self.script: list[pb.Response | None] = []
         self.frames: list[pb.BatchRequest] = []
         self.streams = 0
@@ -59,7 +60,8 @@ class FakeRouter:
                 lambda *call: self.map_call(*call), pb.MapCallRequest.FromString, pb.MapCallResponse.SerializeToString),
         }
         handlers = [grpc.method_handlers_generic_handler("etalon.api.v1.Store", methods)] if serves_store else []
-        self._server = grpc.server(ThreadPoolExecutor(8), handlers, options=[("grpc.so_reuseport", 0)])
+        options = [("grpc.so_reuseport", 0), ("grpc.http2.max_ping_strikes", 0)]  # A real router accepts keep-alive pings too.
+        self._server = grpc.server(ThreadPoolExecutor(8), [*handlers, *other_services], options=options)
         listen = "127.0.0.1:0"
         self.port = self._server.add_secure_port(listen, credentials) if credentials else self._server.add_insecure_port(listen)
         self.address = f"127.0.0.1:{self.port}"
