@@ -66,6 +66,7 @@ func (t trial) run(ctx context.Context, s settings) (figures, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.pids = servers.pids
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watchdog := time.AfterFunc(3*s.duration+patience, func() { cancel(errors.New("timed out")) })

@@ -12,7 +12,7 @@ import (
 
 // A watchable is a running system with three replicas.
 type watchable struct {
-	pids []int
+	pids []int // Set by the trial.
 	put  func(ctx context.Context, key string, value []byte) error
 	// position returns the present position in the history of all keys.
 	position func(ctx context.Context) ([]byte, error)
@@ -47,7 +47,6 @@ func etalonWith(bin, changes string) starter {
 		}
 		s.stops = append(s.stops, func() { client.Close() })
 		return watchable{
-			pids: s.pids,
 			put: func(ctx context.Context, key string, value []byte) error {
 				return client.Put(ctx, etalon.String(key), space, key, value)
 			},
@@ -102,7 +101,6 @@ func etcdCluster(ctx context.Context, s *servers) (watchable, error) {
 	}
 	s.stops = append(s.stops, func() { client.Close() })
 	return watchable{
-		pids: s.pids,
 		put: func(ctx context.Context, key string, value []byte) error {
 			_, err := client.Put(ctx, key, string(value))
 			return err
