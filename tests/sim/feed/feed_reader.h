@@ -43,7 +43,7 @@ class FeedReader {
   FeedReader(Collection& collection, const LinkedWrites& writes, LostHistory& losses,
              Counts& counts, Options options);
 
-  // It is stopped at first.
+  // A new reader is stopped.
   void SetMode(Mode mode);
   // Replaces its call, if it has one.
   void Reconnect();
