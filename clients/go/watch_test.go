@@ -208,7 +208,12 @@ func TestWatchCountsSilenceOnlyWhileTheApplicationWaits(t *testing.T) {
 	reader, stream := readWatch(t, client.Watch(t.Context(), Feed{})), resumed(t, streams, "")
 	must(t, stream.Send(&storepb.WatchResponse{ResumeToken: []byte("1")}))
 	await(t, reader.elements)
-	time.Sleep(600 * time.Millisecond) // The application is busy.
+	// The application is busy until a later watch has reached the limit.
+	later := readWatch(t, client.Watch(t.Context(), Feed{}))
+	later.pass(t, resumed(t, streams, ""), "later")
+	if got := await(t, later.elements); got.Outage == nil {
+		t.Fatalf("got %+v, want an outage", got)
+	}
 	reader.next <- struct{}{}
 	reader.pass(t, stream, "2")
 	if got := await(t, reader.elements); got.Outage == nil {

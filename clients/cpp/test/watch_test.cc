@@ -10,7 +10,6 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -190,14 +189,18 @@ TEST_F(Watches, OnlyTheFirstBatchHasATimeout) {
 }
 
 TEST_F(Watches, SilenceCountsOnlyWhileTheApplicationWaits) {
-  Play({{{Batch("1"), Batch("2")}}, {{Batch("3")}}});
-  auto watch = WatchWith({.silence = std::chrono::milliseconds(300)});
+  Play({{{Batch("1"), Batch("2")}}, {{Batch("later")}}, {{Batch("3")}}});
+  const internal::WatchLimits limits = {.silence = std::chrono::milliseconds(300)};
+  auto watch = WatchWith(limits);
   EXPECT_EQ(Next(watch), "1");
-  std::this_thread::sleep_for(std::chrono::milliseconds(350));  // The application is busy.
+  // The application is busy until a later watch has reached the limit.
+  auto later = WatchWith(limits);
+  EXPECT_EQ(Next(later), "later");
+  EXPECT_EQ(Next(later), "outage at later");
   EXPECT_EQ(Next(watch), "2");
   EXPECT_EQ(Next(watch), "outage at 2");
   EXPECT_EQ(NextAfterOutage(watch), "3");
-  EXPECT_EQ(Tokens().at(1), "2");
+  EXPECT_EQ(Tokens().at(2), "2");
 }
 
 TEST_F(Watches, ConfirmWhenTheNextBatchIsRequested) {

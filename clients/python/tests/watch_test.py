@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import functools
 import threading
-import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
@@ -145,15 +144,17 @@ class Watches(WithRouter):
         self.assertEqual(next(watch), etalon.ChangeBatch([], b"2", [], []))
 
     def test_silence_counts_only_while_the_application_waits(self) -> None:
-        self.script([page(b"1"), page(b"2")], [page(b"3")])
+        self.script([page(b"1"), page(b"2")], [page(b"later")], [page(b"3")])
         with mock.patch.object(_watch, "SILENCE_SECONDS", 0.5):
             watch = self.client.watch()
             next(watch)
-            time.sleep(0.6)  # The application is busy.
+            # The application is busy until a later watch has reached the limit.
+            with contextlib.closing(self.client.watch()) as later:
+                next(batch for batch in later if batch.outage)
             self.assertEqual(next(watch).token, b"2")
             self.assertIsInstance(next(watch).outage, etalon.DeadlineExceeded)
             self.assertEqual(next(batch for batch in watch if not batch.outage).token, b"3")
-        self.assertEqual(self.tokens()[:2], [b"", b"2"])
+        self.assertEqual(self.tokens()[:3], [b"", b"", b"2"])
         wait_until(self.ended[0].is_set)
 
     def test_confirms_when_the_next_batch_is_requested(self) -> None:
