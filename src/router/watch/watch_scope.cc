@@ -23,6 +23,20 @@ namespace {
 // tokens, so each version must stay readable. Scans and map calls use version 1.
 constexpr std::uint16_t kWatchTokenVersion = 0x5701;
 
+// A token cannot point into a journal entry, so the entry's events must fit into one message of
+// 64 MiB, beside the earlier events of the batch and the token.
+constexpr std::size_t kMaxEntryEventBytes = std::size_t{60} << 20U;
+
+// Readers recover from a gap by themselves. A message that is too large would block them forever.
+Status EventsTooLarge() {
+  return FailedPrecondition(
+      Reason::kCursorExpired,
+      fmt::format("changes that were applied together exceed the {} MiB of a batch, in which each "
+                  "delete_all is repeated for every selected space. Start without a token, and "
+                  "scan again",
+                  kMaxEntryEventBytes >> 20U));
+}
+
 Status CheckWatchRequest(const api::v1::WatchRequest& request) {
   if (request.ByteSizeLong() > kMaxApiRequestBytes) {
     return InvalidArgument("the watch's key, spaces and token are too large", Reason::kTooLarge);
@@ -229,7 +243,7 @@ v1::WatchPosition WatchScope::NewPosition() const {
   return position;
 }
 
-void WatchScope::AddChanges(v1::JournalEvent& event, api::v1::ChangeEvent* out) const {
+std::string WatchScope::SerializeChanges(v1::JournalEvent& event, std::size_t max_bytes) const {
   // Like a scan, a watch of a sharding key includes the keyless records with its hash.
   const auto is_selected = [this](const v1::JournalOwner& owner) {
     if (!by_key()) return true;
@@ -237,38 +251,50 @@ void WatchScope::AddChanges(v1::JournalEvent& event, api::v1::ChangeEvent* out) 
            (step_.target().has_routing_value() || !owner.has_sharding_key() ||
             owner.sharding_key() == sharding_key_);
   };
+  // Changes take several times more memory as objects, so each is serialized at once.
+  std::string bytes;
+  api::v1::ChangeEvent piece;
   std::vector<std::optional<std::uint32_t>> indexes(event.owners_size());
+  std::uint32_t keys = 0;
   const auto add = [&](v1::JournalChange& change, const std::string& space) {
     v1::JournalOwner& owner = *event.mutable_owners(static_cast<int>(change.owner()));
     std::optional<std::uint32_t>& index = indexes[change.owner()];
     if (!index && !is_selected(owner)) return;
+    piece.Clear();
     if (!index) {
-      index = out->sharding_keys_size();
-      SetApiKey(owner, topology_.shard_by().type(), out->add_sharding_keys());
+      index = keys++;
+      SetApiKey(owner, topology_.shard_by().type(), piece.add_sharding_keys());
     }
-    api::v1::RecordChange& added = *out->add_changes();
+    api::v1::RecordChange& added = *piece.add_changes();
     added.set_sharding_key_index(*index);
     added.set_space(space);
     SetApiAction(change, &added);
     if (change.removes_keyless()) {
       added.mutable_removes_keyless()->set_routing_value(owner.routing_value());
     }
+    piece.AppendToString(&bytes);
   };
+  // The last erase of an owner includes the effect of its earlier ones.
+  std::map<std::uint32_t, const v1::JournalChange*> last_erases;
+  for (const v1::JournalChange& change : event.changes()) {
+    if (change.space() == 0) last_erases[change.owner()] = &change;
+  }
   for (v1::JournalChange& change : *event.mutable_changes()) {
+    if (bytes.size() > max_bytes) break;
     if (change.owner() >= indexes.size()) continue;
-    if (change.space() == 0) {
-      for (const auto& [number, name] : spaces_) add(change, name);
-    } else if (const auto space = spaces_.find(change.space()); space != spaces_.end()) {
+    if (const auto space = spaces_.find(change.space()); space != spaces_.end()) {
       add(change, space->second);
+    } else if (change.space() == 0 && last_erases[change.owner()] == &change) {
+      for (const auto& [number, name] : spaces_) add(change, name);
     }
   }
+  return bytes;
 }
 
 Status WatchScope::AppendEvents(v1::JournalResponse* page, std::size_t max_bytes,
                                 std::string* response) const {
   v1::JournalEntry entry;
-  api::v1::ChangeEvent out;
-  std::string bytes;
+  api::v1::ChangeEvent time;
   for (const std::string& stored : page->entries()) {
     if (entry.has_history() && response->size() >= max_bytes) {
       *page->mutable_cursor()->mutable_history() = entry.history();
@@ -279,12 +305,13 @@ Status WatchScope::AppendEvents(v1::JournalResponse* page, std::size_t max_bytes
       break;
     }
     if (!entry.ParseFromString(stored)) return Internal("a journal entry cannot be parsed");
+    time.set_time_millis(entry.wall_time_millis());
+    const std::size_t limit = response->size() + kMaxEntryEventBytes;
     for (v1::JournalEvent& event : *entry.mutable_events()) {
-      out.Clear();
-      AddChanges(event, &out);
-      if (out.changes().empty()) continue;
-      out.set_time_millis(entry.wall_time_millis());
-      out.SerializeToString(&bytes);
+      std::string bytes = SerializeChanges(event, limit - response->size());
+      if (bytes.empty()) continue;
+      time.AppendToString(&bytes);
+      if (response->size() + kElementOverhead + bytes.size() > limit) return EventsTooLarge();
       AddElement(response, api::v1::WatchResponse::kEventsFieldNumber, bytes);
     }
   }

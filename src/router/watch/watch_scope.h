@@ -54,13 +54,15 @@ class WatchScope {
   v1::WatchPosition NewPosition() const;
   // Appends the selected events of a page to a serialized WatchResponse. An erase grows with the
   // number of spaces, so the page is made to end with the entry that reaches `max_bytes`.
+  // CURSOR_EXPIRED if one entry is too large for a message. An error leaves `response` unusable.
   Status AppendEvents(v1::JournalResponse* page, std::size_t max_bytes,
                       std::string* response) const;
 
  private:
   WatchScope() = default;
   Status SelectSpaces(const v1::Topology& topology);
-  void AddChanges(v1::JournalEvent& event, api::v1::ChangeEvent* out) const;
+  // Returns a ChangeEvent without its time. It is incomplete if it exceeds `max_bytes`.
+  std::string SerializeChanges(v1::JournalEvent& event, std::size_t max_bytes) const;
 
   v1::WatchStep step_;
   std::string consumer_;

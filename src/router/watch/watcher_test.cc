@@ -43,6 +43,10 @@ class WatcherTest : public ::testing::Test {
     space.set_name(name);
     space.set_number(number);
   }
+  void AddLongestSpaces() {
+    topology_.clear_spaces();
+    for (std::uint32_t number = 1; number <= 1000; ++number) AddSpace(std::string(63, 's'), number);
+  }
   void AddShards(int count) {
     for (int i = 0; i < count; ++i) {
       v1::ShardInfo& shard = *topology_.add_shards();
@@ -121,6 +125,23 @@ class WatcherTest : public ::testing::Test {
     change.set_space(space);
     change.set_key(key);
     change.set_value(std::string(bytes, 'v'));
+    page.add_entries(entry.SerializeAsString());
+    return page;
+  }
+  // One entry, whose transactions erase their owners in turns.
+  static v1::JournalResponse WithErases(v1::JournalResponse page, int transactions, int owners,
+                                        int erases) {
+    v1::JournalEntry entry;
+    *entry.mutable_history() = page.cursor().history();
+    while (entry.events_size() < transactions) {
+      v1::JournalEvent& event = *entry.add_events();
+      for (int i = 0; i < owners; ++i) event.add_owners()->set_sharding_key(std::to_string(i));
+      for (int i = 0; i < erases; ++i) {
+        v1::JournalChange& change = *event.add_changes();
+        change.set_kind(v1::JournalChange::DELETE_RANGE);
+        change.set_owner(i % owners);
+      }
+    }
     page.add_entries(entry.SerializeAsString());
     return page;
   }
@@ -268,7 +289,7 @@ TEST_F(WatcherTest, AnEraseIsARangeDeleteInEachSpace) {
 }
 
 TEST_F(WatcherTest, APageOfErasesEndsWhereTheBatchIsFull) {
-  for (std::uint32_t number = 3; number <= 1000; ++number) AddSpace(std::string(60, 's'), number);
+  AddLongestSpaces();
   ASSERT_TRUE(Watch().ok());
   v1::JournalResponse page = WithMarker(At(1, 999), v1::JournalMarker::RESET, 1000);
   for (std::uint64_t index = 11; index < 500; ++index) {
@@ -277,6 +298,59 @@ TEST_F(WatcherTest, APageOfErasesEndsWhereTheBatchIsFull) {
   Reply(1, page);
   EXPECT_LT(last_.ByteSizeLong(), 3 * Watcher::kBatchBytes);
   EXPECT_EQ(AskedAfter(1), 10U + last_.events_size());
+}
+
+TEST_F(WatcherTest, ATransactionErasesEachOwnerOnce) {
+  AddLongestSpaces();
+  ASSERT_TRUE(Watch().ok());
+  Reply(1, WithErases(At(1, 11), /*transactions=*/1, /*owners=*/2, /*erases=*/1024));
+  EXPECT_LT(last_.ByteSizeLong(), Watcher::kBatchBytes);
+  ASSERT_EQ(seen_.size(), 2000U);
+  const api::v1::ChangeEvent& event = last_.events(0);
+  EXPECT_EQ(event.sharding_keys(event.changes(999).sharding_key_index()).text(), "0");
+  EXPECT_EQ(event.sharding_keys(event.changes(1000).sharding_key_index()).text(), "1");
+}
+
+TEST_F(WatcherTest, APutBetweenTwoErasesIsErased) {
+  ASSERT_TRUE(Watch().ok());
+  v1::JournalResponse page = WithErases(At(1, 11), /*transactions=*/1, /*owners=*/1, /*erases=*/3);
+  v1::JournalEntry entry;
+  ASSERT_TRUE(entry.ParseFromString(page.entries(0)));
+  v1::JournalChange& put = *entry.mutable_events(0)->mutable_changes(1);
+  put.set_kind(v1::JournalChange::PUT);
+  put.set_space(1);
+  put.set_key("-put");
+  page.set_entries(0, entry.SerializeAsString());
+  Reply(1, page);
+  EXPECT_THAT(seen_, ElementsAre("orders-put", "orders", "accounts"));
+}
+
+TEST_F(WatcherTest, AnEntryThatExceedsAMessageIsAGapUnlessFewerSpacesAreSelected) {
+  AddLongestSpaces();
+  topology_.mutable_spaces(0)->set_name("orders");
+  for (const int transactions : {1, 64}) {
+    const int owners = 1024 / transactions;
+    const v1::JournalResponse page = WithErases(At(1, 11), transactions, owners, owners);
+    request_.Clear();
+    seen_.clear();
+    ASSERT_TRUE(Watch().ok());
+    Reply(1, page);
+    EXPECT_EQ(seen_.size(), 0U) << last_.ByteSizeLong() << " bytes";
+    EXPECT_EQ(Outcome().reason(), Reason::kCursorExpired);
+    EXPECT_THAT(Outcome().message(), HasSubstr("delete_all"));
+
+    request_.Clear();
+    request_.add_spaces("orders");
+    ASSERT_TRUE(Watch().ok());
+    Reply(1, page);
+    EXPECT_EQ(seen_.size(), 1024U);
+  }
+}
+
+TEST_F(WatcherTest, TheLargestSumOfShardingKeysAndValuesFitsIntoAMessage) {
+  ASSERT_TRUE(Watch().ok());
+  Reply(1, WithPut(At(1, 11), 1, "k", std::size_t{4} << 20U, std::string(32U << 20U, 'o')));
+  EXPECT_THAT(seen_, ElementsAre("ordersk"));
 }
 
 TEST_F(WatcherTest, AShardThatIsBeingAddedDelaysTheStartOnlyIfItHasSentBuckets) {
