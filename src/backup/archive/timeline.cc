@@ -15,12 +15,16 @@ constexpr std::size_t kMaxArchiveProblems = 10;
 // Finds the seals that enclose a cut, and checks that the cut is of the history that they have.
 class CutLocator {
  public:
-  explicit CutLocator(const v1::WatchPosition& position)
-      : position_(position), cut_(Cut::Of(position)) {}
+  // While the collection is idle, many seals enclose a cut. The time selects among those, so that
+  // retention can delete the earlier ones.
+  CutLocator(const v1::WatchPosition& position, std::int64_t taken_millis)
+      : position_(position), cut_(Cut::Of(position)), taken_millis_(taken_millis) {}
 
   void OnSeal(std::size_t at, std::size_t run, const v1::Seal& seal, const Cut& from,
               const Cut& to) {
-    if (span_) return;
+    if (span_ && (!may_be_later_ || span_->last + 1 != at || run == at || !cut_.Includes(from)))
+      return;
+    may_be_later_ = std::cmp_less_equal(seal.sealed_millis(), taken_millis_);
     if (first_ < run) first_.reset();
     if (cut_.Includes(from)) Restart(at);
     if (!first_) return;
@@ -56,6 +60,8 @@ class CutLocator {
 
   const v1::WatchPosition& position_;
   const Cut cut_;
+  const std::int64_t taken_millis_;
+  bool may_be_later_ = false;
   std::optional<std::size_t> first_;
   std::map<ShardUid, const v1::HistoryDigest*> unverified_;
   std::optional<Timeline::Span> span_;
@@ -82,11 +88,13 @@ class TimelineReader {
   Status Read(const std::vector<const ListedBackup*>& bases) {
     ETALON_RETURN_IF_ERROR(ReadPoints());
     for (const ListedBackup* base : bases) {
-      locators_.emplace_back(base->manifest->cuts->changes_from);
-      locators_.emplace_back(base->manifest->cuts->consistent_from);
+      locators_.emplace_back(base->manifest->cuts->changes_from, base->manifest->started_millis);
+      locators_.emplace_back(base->manifest->cuts->consistent_from, base->manifest->started_millis);
     }
-    for (const Timeline::Point& point : timeline_.points)
-      locators_.emplace_back(point.content.cut());
+    for (const Timeline::Point& point : timeline_.points) {
+      locators_.emplace_back(point.content.cut(),
+                             static_cast<std::int64_t>(point.content.created_millis()));
+    }
     ETALON_RETURN_IF_ERROR(ReadSeals());
     auto locator = locators_.begin();
     for (const ListedBackup* base : bases) {
@@ -206,8 +214,7 @@ class TimelineReader {
 
 const Timeline::Base* Timeline::BaseFor(std::size_t seal, const Cut& cut) const {
   const auto found = std::find_if(bases.rbegin(), bases.rend(), [&](const Base& base) {
-    return seals[base.span.last].run == seals[seal].run && base.span.last <= seal &&
-           !base.backup.state.damaged &&
+    return seals[base.span.last].run == seals[seal].run && !base.backup.state.damaged &&
            cut.Includes(Cut::Of(base.backup.manifest->cuts->consistent_from));
   });
   return found == bases.rend() ? nullptr : &*found;
