@@ -154,17 +154,22 @@ Result<std::map<ShardUid, std::uint64_t>> ArchiveRun::AskLeaders() {
     requests.back().mutable_cursor()->set_shard(shard.uid());
   }
   const std::int64_t asked_millis = context_.runtime.UnixMillis();
-  std::vector<Result<v1::JournalResponse>> responses = context_.replicas.Send(requests);
+  const std::vector<Result<v1::JournalResponse>> responses = context_.replicas.Send(requests);
   // The storages may have other addresses by now.
   if (!std::ranges::all_of(responses, [](const auto& each) { return each.ok(); })) {
     (void)context_.finder.AskSeeds();
   }
   ETALON_RETURN_IF_ERROR(reader_->FollowTopology(sink_));
   std::map<ShardUid, std::uint64_t> indexes;
-  for (Result<v1::JournalResponse>& response : responses) {
+  Cut position = Cut::Of(reader_->Position());
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    const ShardUid shard(requests[i].cursor().shard());
+    const Result<v1::JournalResponse>& response = responses[i];
+    if (response.status().reason() == Reason::kUnformed && position.indexes[shard] == 0)
+      indexes[shard] = 0;
     // Such a leader may have sent buckets to a shard that is not known here.
     if (!response.ok() || response->topology_version() > reader_->topology()->version()) continue;
-    indexes[ShardUid(response->cursor().shard())] = response->cursor().history().last_index();
+    indexes[shard] = response->cursor().history().last_index();
   }
   marks_.Add(indexes, asked_millis);
   return indexes;

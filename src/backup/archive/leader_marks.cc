@@ -26,11 +26,8 @@ std::vector<std::string> LeaderMarks::Describe(const v1::Seal& previous, v1::Sea
   std::vector<std::string> behind;
   for (const v1::ShardInfo& info : seal->topology().shards()) {
     const ShardUid shard(info.uid());
+    if (position.finished.contains(shard)) continue;
     std::vector<v1::SealedShard>& marks = pending_[shard];
-    // No bucket moves to a shard before the other shards, which have marks, know it as active.
-    const bool is_blank = info.state() == v1::SHARD_CREATING && info.initial().empty() &&
-                          marks.empty() && !earlier.contains(shard);
-    if (is_blank || position.finished.contains(shard)) continue;
     v1::SealedShard& reached = *seal->add_shards();
     reached.set_shard(info.uid());
     reached.set_asked_millis(static_cast<std::uint64_t>(CompleteMillis(previous)));

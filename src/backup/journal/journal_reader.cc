@@ -36,8 +36,11 @@ Status AdvanceCut(JournalReplicas& replicas, router::ShardCursors& cursors, std:
         cursors.OnResponse(ShardUid(requests[i].cursor().shard()), *responses[i]));
   }
   for (std::size_t i = 0; i < requests.size(); ++i) {
-    if (responses[i].ok() || cursors.StartWithout(ShardUid(requests[i].cursor().shard()))) continue;
-    failure = responses[i].status();
+    if (responses[i].ok()) continue;
+    // A shard that is being added may have writes as soon as it is initialized.
+    const bool blank = responses[i].status().reason() == Reason::kUnformed &&
+                       cursors.StartWithout(ShardUid(requests[i].cursor().shard()));
+    if (!blank) failure = responses[i].status();
   }
   return failure;
 }

@@ -48,8 +48,11 @@ Result<v1::JournalResponse> JournalReplicas::SendOne(const v1::ShardInfo& info, 
       response = Unavailable(Reason::kNone, replica.name() + " is in an outdated term");
     }
     if (!response.ok()) {
-      if (failure.ok() || response.status().reason() != Reason::kNonMaster)
+      const Reason reason = response.status().reason();
+      const bool says_little = reason == Reason::kNonMaster || reason == Reason::kUnformed;
+      if (failure.ok() || failure.reason() == Reason::kUnformed || !says_little) {
         failure = response.status();
+      }
       continue;
     }
     if (response->topology_version() > finder_.topology()->version()) (void)finder_.Ask(replica);

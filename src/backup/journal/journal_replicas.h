@@ -29,7 +29,8 @@ class JournalReplicas {
       : storages_(storages), finder_(finder), runtime_(runtime) {}
 
   // Sends requests for different shards concurrently, and returns the results in their order.
-  // A failure names the shard. The finder learns of any newer topology that a response shows.
+  // A failure names the shard, and its reason is UNFORMED only if all replicas report that.
+  // The finder learns of any newer topology that a response shows.
   std::vector<Result<v1::JournalResponse>> Send(const std::vector<v1::JournalRequest>& requests);
   // Whether reads of this shard pause, because all of its replicas have failed.
   bool IsBackingOff(ShardUid shard) const;
