@@ -328,11 +328,12 @@ class Mirror(RecipeTest):
         return process
 
     def assert_converges(self, process):
-        expected = {(one.space, isinstance(one.sharding_key, etalon.RoutingValue), mirror.owner("", one.sharding_key)[2], one.key, one.value)
-                    for space in ("orders", "logins") for one in client.scan_all(space)}
-        deadline, rows = time.monotonic() + 60, None
+        deadline, rows, expected = time.monotonic() + 60, None, set()
         while rows != expected and time.monotonic() < deadline and process.poll() is None:
-            time.sleep(0.05)
+            time.sleep(0.2)
+            # The records of the examples may expire meanwhile.
+            expected = {(one.space, isinstance(one.sharding_key, etalon.RoutingValue), mirror.owner("", one.sharding_key)[2], one.key, one.value)
+                        for space in ("orders", "logins") for one in client.scan_all(space)}
             with contextlib.suppress(sqlite3.OperationalError), contextlib.closing(sqlite3.connect(self.file)) as db:
                 rows = set(db.execute("SELECT space, keyless, sharding_key, key, value FROM live"))
         self.assertEqual(rows, expected)
