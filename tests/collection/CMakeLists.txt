@@ -42,6 +42,19 @@ gtest_discover_tests(
   DISCOVERY_MODE PRE_TEST
   PROPERTIES LABELS program TIMEOUT 300)
 
+etalon_batches(sources point_in_time_test archive_fixture.cc archive_test.cc ledger.cc point_in_time_test.cc)
+add_executable(point_in_time_test ${sources})
+etalon_test_code(point_in_time_test etalon_rpc_client)
+target_link_libraries(point_in_time_test PRIVATE collection_testing etalon_child_process etalon_client GTest::gtest_main GTest::gmock)
+target_compile_definitions(point_in_time_test PRIVATE ETALON_S3_SERVER="${PROJECT_SOURCE_DIR}/tests/s3/server"
+                                                      ETALON_WRONG_CLOCK_PRELOAD="$<TARGET_FILE:wrong_clock_preload>")
+add_dependencies(point_in_time_test wrong_clock_preload)
+gtest_discover_tests(
+  point_in_time_test
+  TEST_PREFIX programs.
+  DISCOVERY_MODE PRE_TEST
+  PROPERTIES LABELS program TIMEOUT 300)
+
 # No test of ctest's: e2e/ runs it against a collection on Kubernetes.
 add_executable(kubernetes_load EXCLUDE_FROM_ALL kubernetes_load.cc)
 etalon_test_code(kubernetes_load etalon_rpc_client)
