@@ -109,6 +109,27 @@ timeout 200 bash -e -c "$(block docs/operate/backup.md backup)" >backup.out && [
   fail "the examples of docs/operate/backup.md: $(cat backup.out)"
 bash -e -c "$(block docs/operate/backup-integrity.md integrity)" >/dev/null || fail "the examples of docs/operate/backup-integrity.md"
 
+# Between its second and third procedure, a customer on shard-1 writes, and that shard loses its disk.
+point_in_time() {
+  local page=docs/operate/point-in-time-recovery.md name
+  echo 'trap "kill \$(jobs -p); wait" EXIT'
+  for name in setup deploy customer; do block $page $name; done
+  cat <<'SCRIPT'
+test "$(etalonctl export --shard-key dora | wc -l)" = 1
+customer=a
+until etalonctl route $customer | grep -q shard-1; do customer+=a; done
+etalonctl put orders $customer order-1 archived
+etalonctl backup point "$backups" before-loss
+mv "$ETALON_DATA/storage/shop-shard-1-0" "$ETALON_DATA/lost"
+kill -9 "$(python3 -c 'import json, sys; print(*[s["pid"] for s in json.load(sys.stdin)["storages"] if s["shard"] == "shard-1"])' <"$ETALON_DATA/endpoints.json")"
+until etalonctl status -o json 2>&1 | grep -q MajorityLost; do sleep 1; done
+SCRIPT
+  block $page refill
+  echo 'etalonctl get orders $customer order-1'
+}
+timeout 200 bash -e -c "$(point_in_time)" >recovery.out && [ "$(tail -n 1 recovery.out)" = archived ] ||
+  fail "the examples of docs/operate/point-in-time-recovery.md: $(cat recovery.out)"
+
 ctl() { "$bin/etalonctl" "$@"; }
 [ "$(ctl get orders alice order-1)" = '{"amount": 10}' ] || fail "etalonctl get"
 ctl status | grep -q shard-2 || fail "etalonctl status"
