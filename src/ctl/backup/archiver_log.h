@@ -21,7 +21,9 @@ class ArchiverLog {
  private:
   static constexpr std::chrono::minutes kThrottleWindow{10};
 
-  LogThrottle reports_{kThrottleWindow};
+  // An error can differ in every report, which must not hide the end of the problem.
+  LogThrottle problems_{kThrottleWindow};
+  LogThrottle windows_{kThrottleWindow};
   LogThrottle warnings_{kThrottleWindow};
   std::string logged_report_;
 };

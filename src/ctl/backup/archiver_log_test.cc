@@ -42,9 +42,9 @@ TEST(ArchiverLog, LimitsAProblemThatKeepsChangingButReportsItsEnd) {
     if (log.OnWarning("again", now)) ++lines;
   }
   EXPECT_EQ(lines, 20);
-  EXPECT_EQ(log.OnReport(ReportWith(""), now), std::nullopt);
-  EXPECT_THAT(log.OnReport(ReportWith(""), now + std::chrono::seconds(1)),
-              Optional(HasSubstr("archiving")));
+  EXPECT_THAT(log.OnReport(ReportWith(""), now), Optional(HasSubstr("archiving")));
+  EXPECT_EQ(log.OnReport(ReportWith("new"), now), std::nullopt);
+  EXPECT_EQ(log.OnReport(ReportWith("new"), now + std::chrono::seconds(1)), "problem: new");
 }
 
 }  // namespace
