@@ -52,7 +52,9 @@ etalon_library(
   NAME backup_rebuild
   SOURCES rebuild/rebuilt_backups.cc rebuild/restore_state.cc
   HEADERS rebuild/rebuilt_backups.h rebuild/restore_state.h rebuild/subdirectory_store.h
-  DEPS backup backup_archive)
+  DEPS backup backup_archive
+  TESTS rebuild/restore_state_test.cc
+  TEST_DEPS backup_testing)
 
 etalon_library(
   NAME backup_testing
