@@ -187,7 +187,7 @@ class RecoveryAcceptance : public ArchiveFixture {
     collection_->AwaitWhole();
     const CustomerRecords records = ExportCustomers(*collection_);
     const std::int64_t kept =
-        Full() ? std::max(archived, lost - 2000 * IntervalSeconds()) : archived;
+        Full() ? std::max(archived, lost - std::int64_t{2000} * IntervalSeconds()) : archived;
     ledger_->ExpectState(records, [&](const std::string& customer) {
       return Ledger::Span{affected.contains(customer) ? kept : stopped + 1, stopped};
     });
@@ -237,6 +237,8 @@ class RecoveryAcceptance : public ArchiveFixture {
     ledger_->ExpectState(ExportCustomers(target), Around(early_));
 
     Ctl(At({"backup", "hold"}, {oldest_base_}));
+    // A deletion keeps one more seal until the new base's first seal has a successor.
+    AwaitArchived();
     AwaitArchived();
     EXPECT_THAT(Ctl(deletion), ::testing::Not(::testing::HasSubstr("warning")));
     for (const std::filesystem::path& segment : segments) {
