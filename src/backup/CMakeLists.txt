@@ -59,6 +59,6 @@ etalon_library(
 etalon_library(
   NAME backup_testing
   SOURCES testing/backups.cc testing/memory_object_store.cc
-  HEADERS testing/backups.h testing/fake_runtime.h testing/memory_object_store.h testing/repository.h
+  HEADERS testing/backups.h testing/fake_runtime.h testing/journaled_shards.h testing/memory_object_store.h testing/repository.h
           testing/modeled_state.h
   DEPS backup)
