@@ -12,6 +12,7 @@
 #include "common/deployment.h"
 #include "common/text/utf8.h"
 #include "proto/api_mapping.h"
+#include "proto/archiver.h"
 #include "proto/elements.h"
 #include "proto/functions.h"
 #include "proto/spaces.h"
@@ -48,6 +49,11 @@ Status CheckWatchRequest(const api::v1::WatchRequest& request) {
   }
   if (request.has_sharding_key() && (request.parts() > 1 || !request.consumer().empty())) {
     return InvalidArgument("a watch of one sharding key cannot have parts or a consumer");
+  }
+  // A confirmation under that name would release a retired shard before it is archived.
+  if (request.consumer() == kArchiverConsumer) {
+    return InvalidArgument(
+        fmt::format("only the archiver can be the consumer {}", kArchiverConsumer));
   }
   return OkStatus();
 }

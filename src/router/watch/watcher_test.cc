@@ -213,6 +213,9 @@ TEST_F(WatcherTest, ATokenServesOnlyItsSelectionAndCollection) {
 TEST_F(WatcherTest, RejectsWhatTheCollectionLacks) {
   request_.set_consumer("typo");
   EXPECT_THAT(Watch().message(), HasSubstr("not in spec.changes.consumers"));
+  topology_.mutable_changes()->add_consumers("etalon:archiver");
+  request_.set_consumer("etalon:archiver");
+  EXPECT_THAT(Watch().message(), HasSubstr("only the archiver"));
   request_.clear_consumer();
   request_.add_spaces("typo");
   EXPECT_EQ(Watch().reason(), Reason::kUnknownSpace);
