@@ -60,7 +60,7 @@ spec:
 `
 
 // TestBackup restores a backup that was taken during a resharding, after its namespace is gone. Meanwhile a schedule backs up to a claim.
-// That backup is encrypted, and one Job of each kind gets a sidecar that never ends.
+// That backup is encrypted, and one Job of each kind gets a sidecar that never ends. The restored collection is then restored to a time.
 func TestBackup(t *testing.T) {
 	reshardingTests.join(t)
 	begun := time.Now()
@@ -123,8 +123,13 @@ func TestBackup(t *testing.T) {
 	if got := restored.condition("Restored"); !strings.HasPrefix(got, "True") || !strings.Contains(got, id) {
 		restored.t.Errorf("Restored is %s, after a restore of %s", got, id)
 	}
-	restored.audit(acknowledged)
 	restored.eventually("the restore's Job is gone", func() bool { return restored.kubectl("get", "jobs", "-o", "name") == "" })
+	begun = time.Now()
+	archive := restored.startArchive(location)
+	restored.audit(acknowledged)
+	restored.says("Archiving", "True")
+	archive.eraseAndRewind(1, acknowledged, func() {})
+	t.Logf("the restore to a time took %.1f s", time.Since(begun).Seconds())
 }
 
 func (o *orders) submit(manifest string) {
