@@ -59,7 +59,7 @@ CLEAN = {
 
 LARGE = {
     "four seals, of which one arrives late": OBSERVED._replace(failures=1),
-    "a deletion of any five seals during a listing": HIDDEN_FORK._replace(seals=5, forked=False, stale_heads=True),
+    "a deletion of seals during a long listing": HIDDEN_FORK._replace(seals=5),
     "a deletion of seals beside long forks": SealBounds(seals=6, deletion=True),
     "a deletion of forked seals during a restore": RESTORED._replace(seals=4),
     "a request ID while the time jumps twice": ClockBounds(jumps=2),
@@ -108,8 +108,8 @@ WITHOUT = {
     ("checkpoint_restored_records",): IngestionBounds(restore=True),
     **{(rule,): OBSERVED for rule in SealRules._fields},
     **{(rule,): RESTORED for rule in ("seals_before_segments", "honor_use_tag", "fail_on_missing_segment")},
-    ("needed_on_any_fork",): RESTORED._replace(seals=4, stale_heads=False),
-    ("delete_only_settled",): HIDDEN_FORK,
+    ("keep_from_settled",): HIDDEN_FORK,
+    ("keep_for_rivals",): RESTORED._replace(seals=4, stale_heads=False),
 }
 MODELS = {
     Bounds: (Protocol, Rules),

@@ -23,8 +23,8 @@ class SealRules(NamedTuple):
     settle_by_successor: bool = True  # Only the predecessor of the head is confirmed.
     settle_alone: bool = True  # That seal must be the only one with its number.
     successor_before_listing: bool = True  # The head was known before the listing began.
-    needed_on_any_fork: bool = True  # A base needs every seal that ends after its cut.
-    delete_only_settled: bool = True  # So does the settled seal, or a deletion could hide a fork from a listing.
+    keep_from_settled: bool = True  # The first seal that a deletion keeps is settled.
+    keep_for_rivals: bool = True  # No deleted seal ends after the start of that one.
     seals_before_segments: bool = True  # A deletion removes the seals first.
     honor_use_tag: bool = True  # A base that a restore has tagged keeps its changes.
     fail_on_missing_segment: bool = True  # A restore never skips a segment.
@@ -214,13 +214,14 @@ class Seals:
         return seal
 
     def _limit(self, archive: Archive) -> int:
-        limit = max(archive.seals).number - 1
-        considered = archive.seals if self.rules.needed_on_any_fork else chain(archive.seals)
-        cuts = [BASE_CUT] if archive.deletion.keeps_base else []
-        if self.rules.delete_only_settled:
-            settled = self._settled(archive.seals, archive.seals)
-            cuts.append(settled.end if settled else -1)
-        return min((limit, *(each.number for each in considered for cut in cuts if each.end > cut)))
+        seals = chain(archive.seals)
+        needed = next((each for each in seals if each.end > BASE_CUT and archive.deletion.keeps_base), seals[-1])
+        for first in reversed(seals[:seals.index(needed) + 1]):
+            settled = first != seals[-1] and sum(each.number == first.number for each in archive.seals) == 1
+            harmless = all(each.end <= first.start for each in archive.seals if each.number < first.number)
+            if (settled or not self.rules.keep_from_settled) and (harmless or not self.rules.keep_for_rivals):
+                return first.number
+        return 0
 
     def _delete(self, archive: Archive) -> Iterator[Step]:
         deletion = archive.deletion

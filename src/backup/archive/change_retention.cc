@@ -10,6 +10,7 @@
 
 #include "backup/archive/seal_chain.h"
 #include "backup/archive/timeline.h"
+#include "backup/journal/cut.h"
 #include "backup/repository/catalog.h"
 #include "backup/repository/states.h"
 #include "backup/repository/storage_clock.h"
@@ -74,21 +75,47 @@ class ArchiveDeleter {
   std::uint64_t deleted_ = 0;
 };
 
-// Seals beside the chain go first, or one could look settled once its rival is gone. Segments go
-// last, so that no seal is left without them.
+// Returns the last position up to `first` before which no branch can need a seal. That seal is
+// settled, and no earlier rival of the chain has changes that it lacks at its start. A restore may
+// have chosen such a rival, and a slow listing could take it for settled once the chain is gone.
+Result<std::size_t> StepBackFromBranches(ObjectStore& store, const Timeline& timeline,
+                                         const std::vector<ListedSeal>& listed, std::size_t first) {
+  const std::vector<Timeline::Step>& seals = timeline.seals;
+  const std::vector<ListedSeal> chain = ChainOf(listed);
+  std::vector<std::pair<std::uint64_t, Cut>> rivals;
+  for (const ListedSeal& seal : listed) {
+    if (seal.name.number >= seals[first].listed.name.number) break;
+    if (std::ranges::binary_search(chain, seal.name, {}, &ListedSeal::name)) continue;
+    const Result<v1::Seal> rival = ReadSeal(store, timeline.layout, seal);
+    if (rival.status().code() == Code::kDataLoss) continue;
+    ETALON_RETURN_IF_ERROR(rival.status());
+    rivals.emplace_back(seal.name.number, Cut::Of(rival->to()));
+  }
+  for (; first > 0; --first) {
+    const SealName& name = seals[first].listed.name;
+    if (first + 1 == seals.size() || seals[first + 1].listed.name.previous != name.id ||
+        !SettlesPredecessor(seals[first + 1].listed.name, listed)) {
+      continue;
+    }
+    ETALON_ASSIGN_OR_RETURN(const v1::Seal seal,
+                            ReadSeal(store, timeline.layout, seals[first].listed));
+    const Cut start = Cut::Of(seal.from());
+    const auto is_harmless = [&](const auto& rival) {
+      return rival.first >= name.number || start.Includes(rival.second);
+    };
+    if (std::ranges::all_of(rivals, is_harmless)) break;
+  }
+  return first;
+}
+
+// Segments go last, so that no seal is left without them.
 Status DeleteBelow(ObjectStore& store, const ArchiveLayout& layout,
                    const std::vector<ListedSeal>& seals, std::uint64_t number,
                    ArchiveDeleter& deleter) {
-  const std::vector<ListedSeal> chain = ChainOf(seals);
-  for (const bool on_chain : {false, true}) {
-    for (const ListedSeal& seal : seals) {
-      if (seal.name.number < number &&
-          on_chain == std::ranges::binary_search(chain, seal.name, {}, &ListedSeal::name)) {
-        ETALON_RETURN_IF_ERROR(deleter.Add(layout.PathOf(seal.name)));
-      }
-    }
-    ETALON_RETURN_IF_ERROR(deleter.Flush());
+  for (const ListedSeal& seal : seals) {
+    if (seal.name.number < number) ETALON_RETURN_IF_ERROR(deleter.Add(layout.PathOf(seal.name)));
   }
+  ETALON_RETURN_IF_ERROR(deleter.Flush());
   const auto delete_if_old = [&](const ObjectInfo& object) {
     const std::optional<std::uint64_t> own =
         ParseSegmentName(object.name.substr(object.name.rfind('/') + 1));
@@ -128,11 +155,9 @@ Result<std::uint64_t> DeleteOldChanges(ObjectStore& store, Runtime& runtime, con
   std::size_t first = FirstKeptSeal(timeline, backups, newest, max_age_seconds);
   if (seals.empty()) return 0;
   ETALON_ASSIGN_OR_RETURN(const std::vector<ListedSeal> listed, ListSeals(store, layout));
-  // Another branch could need earlier seals. If even the head is old, no archiver is running.
-  while (first > 0 && first < seals.size() &&
-         (first + 1 == seals.size() || !SettlesPredecessor(seals[first + 1].listed.name, listed) ||
-          seals[first + 1].listed.name.previous != seals[first].listed.name.id)) {
-    --first;
+  // If even the head is old, no archiver is running.
+  if (first < seals.size()) {
+    ETALON_ASSIGN_OR_RETURN(first, StepBackFromBranches(store, timeline, listed, first));
   }
   ArchiveDeleter deleter(store, runtime);
   for (const Timeline::Point& point : timeline.points) {
