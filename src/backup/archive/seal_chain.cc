@@ -39,6 +39,16 @@ ObjectVisitor SealCollector(const ArchiveLayout& layout, std::vector<ListedSeal>
   };
 }
 
+// A cut of a history that was lost can have higher indexes than the start of a later window.
+bool ContinuesHistory(const v1::WatchPosition& cut, const v1::WatchPosition& start) {
+  return std::ranges::all_of(start.cursors(), [&cut](const v1::JournalCursor& first) {
+    const auto own = std::ranges::find(cut.cursors(), first.shard(), &v1::JournalCursor::shard);
+    if (own == cut.cursors().end() || own->history().term() > first.history().term()) return true;
+    return own->history().term() == first.history().term() &&
+           own->history().digest() == first.history().digest();
+  });
+}
+
 }  // namespace
 
 Status ForEachArchiveFile(ObjectStore& store, const std::string& directory,
@@ -106,7 +116,9 @@ Result<bool> WindowHasBase(ObjectStore& store, const Runtime& runtime, std::uint
   const Cut start = Cut::Of(seal.window_from());
   std::erase_if(backups, [&](const ListedBackup& backup) {
     return !backup.manifest.ok() || backup.manifest->deployment != deployment ||
-           !backup.manifest->cuts || !Cut::Of(backup.manifest->cuts->changes_from).Includes(start);
+           !backup.manifest->cuts ||
+           !Cut::Of(backup.manifest->cuts->changes_from).Includes(start) ||
+           !ContinuesHistory(backup.manifest->cuts->changes_from, seal.window_from());
   });
   ETALON_RETURN_IF_ERROR(ReadStates(store, runtime.UnixMillis(), &backups));
   return std::ranges::any_of(backups, [](const ListedBackup& base) { return !base.state.damaged; });
