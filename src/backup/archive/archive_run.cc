@@ -31,6 +31,17 @@ v1::Topology WithoutReplicas(v1::Topology topology) {
   return topology;
 }
 
+// A leader on older disks has a cursor that the archive only seems to have reached. A higher one is
+// safe, because reading up to it verifies the history.
+bool IsRolledBack(const v1::JournalCursor& leader, const v1::WatchPosition& position) {
+  const auto own = std::ranges::find(position.cursors(), leader.shard(), &v1::JournalCursor::shard);
+  if (own == position.cursors().end() || !own->has_history()) return false;
+  const std::uint64_t reached = own->history().last_index();
+  return leader.history().last_index() < reached ||
+         (leader.history().last_index() == reached &&
+          leader.history().digest() != own->history().digest());
+}
+
 }  // namespace
 
 ArchiveRun::ArchiveRun(const Context& context)
@@ -161,7 +172,8 @@ Result<std::map<ShardUid, std::uint64_t>> ArchiveRun::AskLeaders() {
   }
   ETALON_RETURN_IF_ERROR(reader_->FollowTopology(sink_));
   std::map<ShardUid, std::uint64_t> indexes;
-  Cut position = Cut::Of(reader_->Position());
+  const v1::WatchPosition reached = reader_->Position();
+  Cut position = Cut::Of(reached);
   for (std::size_t i = 0; i < requests.size(); ++i) {
     const ShardUid shard(requests[i].cursor().shard());
     const Result<v1::JournalResponse>& response = responses[i];
@@ -169,6 +181,7 @@ Result<std::map<ShardUid, std::uint64_t>> ArchiveRun::AskLeaders() {
       indexes[shard] = 0;
     // Such a leader may have sent buckets to a shard that is not known here.
     if (!response.ok() || response->topology_version() > reader_->topology()->version()) continue;
+    if (IsRolledBack(response->cursor(), reached)) continue;
     indexes[shard] = response->cursor().history().last_index();
   }
   marks_.Add(indexes, asked_millis);
