@@ -30,12 +30,15 @@ etalon_library(
           scenarios/damage.cc scenarios/disk_damage.cc scenarios/repair_watch.cc scenarios/nodes.cc scenarios/growth_watch.cc scenarios/replacement_watch.cc
           scenarios/verification_watch.cc scenarios/drop.cc scenarios/feed.cc
           scenarios/copy.cc scenarios/tables.cc scenarios/upgrade.cc scenarios/whole.cc scenarios/whole_faults.cc scenarios/whole_neighbours.cc scenarios/whole_user.cc
-          backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc backup/lost_shard.cc backup/refill_scenario.cc scenarios/cluster_steps.cc
+          backup/backup_scenario.cc backup/program.cc backup/restore_scenario.cc backup/lost_shard.cc backup/refill_scenario.cc
+          backup/fiber.cc scenarios/cluster_steps.cc archive/archive_audit.cc archive/archive_programs.cc archive/archive_scenario.cc
+          archive/past_states.cc archive/rough_store.cc
   HEADERS cluster/cluster.h scenarios/chaos.h scenarios/disk_damage.h scenarios/repair_watch.h scenarios/growth_watch.h scenarios/replacement_watch.h
           scenarios/verification_watch.h
           scenarios/moves.h scenarios/pace.h scenarios/rare_paths.h scenarios/repairs.h
-          scenarios/outage_admin.h scenarios/splitting.h scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h backup/program.h backup/lost_shard.h scenarios/cluster_steps.h
-  DEPS backup_testing refill repair sim_collection sim_operator sim_world storage_node router store wire placement
+          scenarios/outage_admin.h scenarios/splitting.h scenarios/whole_faults.h scenarios/whole_neighbours.h scenarios/whole_user.h backup/program.h backup/lost_shard.h
+          backup/fiber.h scenarios/cluster_steps.h archive/archive_audit.h archive/archive_programs.h archive/past_states.h archive/rough_store.h
+  DEPS backup_archive backup_rebuild backup_testing refill repair sim_collection sim_operator sim_world storage_node router store wire placement
   TESTS cluster/alerts_test.cc cluster/checkers_test.cc cluster/checkpoint_test.cc cluster/cold_reads_test.cc cluster/form_test.cc
         cluster/damage_test.cc cluster/expiry_test.cc cluster/formats_test.cc cluster/full_disk_test.cc
         cluster/info_test.cc cluster/map_levels_test.cc cluster/public_faults_test.cc cluster/questions_test.cc

@@ -23,10 +23,18 @@ Result<Response> BackupProgram::Call(const v1::ReplicaInfo& replica,
   v1::AdminRequest call;
   *(call.*in)() = request;
   const auto response = std::make_shared<std::optional<v1::AdminResponse>>();
-  cluster_.Admin(replica.address(), call,
-                 [response](const v1::AdminResponse& received) { *response = received; });
-  cluster_.world().RunUntil([&] { return response->has_value(); },
-                            std::min(timeout, kLongestBackupCall));
+  if (fiber_ != nullptr && fiber_->killed()) return Interrupted();
+  const std::function<void()> wake = fiber_ != nullptr ? fiber_->Waker() : [] {};
+  cluster_.Admin(replica.address(), call, [response, wake](const v1::AdminResponse& received) {
+    *response = received;
+    wake();
+  });
+  const Duration limit = std::min(timeout, kLongestBackupCall);
+  if (fiber_ != nullptr) {
+    fiber_->Wait(limit);
+  } else {
+    cluster_.world().RunUntil([&] { return response->has_value(); }, limit);
+  }
   std::optional<v1::AdminResponse> in_time = *response;
   if (hook_) ETALON_RETURN_IF_ERROR(hook_(replica.address(), call));
   if (!in_time) return DeadlineExceeded("no response");
@@ -36,7 +44,8 @@ Result<Response> BackupProgram::Call(const v1::ReplicaInfo& replica,
 }
 
 Status BackupProgram::Interrupted() const {
-  return interrupted_ ? Status(Code::kCancelled, Reason::kNone, "interrupted") : OkStatus();
+  const bool interrupted = interrupted_ || (fiber_ != nullptr && fiber_->killed());
+  return interrupted ? Status(Code::kCancelled, Reason::kNone, "interrupted") : OkStatus();
 }
 
 std::vector<v1::ReplicaInfo> BackupProgram::Seeds() {

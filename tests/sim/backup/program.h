@@ -10,6 +10,7 @@
 
 #include "backup/storages.h"
 #include "backup/testing/fake_runtime.h"
+#include "sim/backup/fiber.h"
 #include "sim/cluster/cluster.h"
 
 namespace etalon::sim {
@@ -21,7 +22,9 @@ class BackupProgram final : public backup::Storages, public backup::FakeRuntime 
   // Can change each response.
   using Filter = std::function<void(v1::AdminResponse& response)>;
 
-  explicit BackupProgram(Cluster& cluster) : cluster_(cluster) {}
+  // With a fiber, only its body may use the program, and other programs run while it waits.
+  explicit BackupProgram(Cluster& cluster, Fiber* fiber = nullptr)
+      : cluster_(cluster), fiber_(fiber) {}
 
   void SetHook(Hook hook) { hook_ = std::move(hook); }
   void SetInterrupted(bool interrupted) { interrupted_ = interrupted; }
@@ -35,7 +38,12 @@ class BackupProgram final : public backup::Storages, public backup::FakeRuntime 
     return (SimClock::kWallStart + Now().time_since_epoch() + clock_error()).time_since_epoch() /
            std::chrono::milliseconds(1);
   }
-  void Sleep(Duration duration) override { cluster_.world().RunFor(duration); }
+  std::uint64_t RandomId() override {
+    return fiber_ != nullptr ? cluster_.world().random().NextId() : FakeRuntime::RandomId();
+  }
+  void Sleep(Duration duration) override {
+    fiber_ != nullptr ? fiber_->Wait(duration) : cluster_.world().RunFor(duration);
+  }
   Status Interrupted() const override;
 
   // backup::Storages
@@ -67,6 +75,7 @@ class BackupProgram final : public backup::Storages, public backup::FakeRuntime 
                         Duration timeout);
 
   Cluster& cluster_;
+  Fiber* fiber_;
   Hook hook_;
   std::vector<v1::ReplicaInfo> seeds_;
   Filter filter_;

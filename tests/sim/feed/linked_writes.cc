@@ -14,8 +14,6 @@
 namespace etalon::sim {
 namespace {
 
-constexpr char kLinkHead[] = "head";
-constexpr char kLinkTtlSpace[] = "timed";
 constexpr std::chrono::seconds kLinkTimeout{2};
 
 constexpr char kLinkModule[] = R"lua(
@@ -61,7 +59,7 @@ std::string DescribeChange(const api::v1::RecordChange& change) {
 
 void LinkedWrites::Declare(v1::Topology* topology, v1::Settings* settings) {
   v1::Space& space = *topology->add_spaces();
-  space.set_name(kLinkTtlSpace);
+  space.set_name(kTtlSpace);
   space.set_number(static_cast<std::uint32_t>(topology->spaces_size()));
   space.set_default_ttl_millis(700);
   v1::FunctionSet& set = *settings->mutable_functions();
@@ -98,7 +96,7 @@ void LinkedWrites::Later(std::size_t key, void (LinkedWrites::*step)(std::size_t
 void LinkedWrites::ReadHead(std::size_t key) {
   v1::GetArgs args;
   args.set_space(kFirstSpace);
-  args.set_key(kLinkHead);
+  args.set_key(kHead);
   ++in_flight_;
   collection_.Call(CallOf(keys_[key].sharding_key, "get", args.SerializeAsString(), kLinkTimeout),
                    [this, key](const v1::ClientResponse& response) {
@@ -114,12 +112,13 @@ void LinkedWrites::ReadHead(std::size_t key) {
 void LinkedWrites::WriteNext(std::size_t key) {
   Write& write = writes_.emplace_back();
   write.key = key;
+  write.sent = collection_.world().now();
   write.must_fail = random_.Chance(1, 10);
   write.parent = write.must_fail ? last_number() : keys_[key].head;
   write.by_function = options_.declared && random_.Chance(1, 5);
   v1::Condition& condition = *write.args.add_conditions();
   condition.set_space(kFirstSpace);
-  condition.set_key(kLinkHead);
+  condition.set_key(kHead);
   condition.set_kind(write.parent == 0 ? v1::Condition::ABSENT : v1::Condition::EQUALS);
   if (write.parent != 0) condition.set_value(std::to_string(write.parent));
   AddChanges(&write);
@@ -143,8 +142,8 @@ void LinkedWrites::AddChanges(Write* write) {
     return change;
   };
   if (!write->by_function && random_.Chance(1, 12)) add("", "").set_delete_all(true);
-  add(kFirstSpace, kLinkHead).set_put(number);
-  add(options_.second_space, kLinkHead).set_put(number);
+  add(kFirstSpace, kHead).set_put(number);
+  add(options_.second_space, kHead).set_put(number);
   if (write->by_function) return;
   const std::vector<std::string> spaces = Spaces();
   for (std::uint64_t left = random_.Below(4); left > 0; --left) {
@@ -158,7 +157,11 @@ void LinkedWrites::AddChanges(Write* write) {
       range.set_start(key);
       if (random_.Chance(1, 2)) range.set_end("item-3x");
     } else {
-      add(space, key).set_put(number);
+      v1::Change& put = add(space, key);
+      put.set_put(number);
+      if (options_.some_never_expire && space == kTtlSpace && random_.Chance(1, 2)) {
+        put.mutable_expiry()->set_never(true);
+      }
     }
   }
 }
@@ -168,8 +171,10 @@ void LinkedWrites::Send(std::uint64_t number, const v1::ClientRequest& request) 
   ++in_flight_;
   collection_.Call(request, [this, number, request](const v1::ClientResponse& response) {
     --in_flight_;
-    const std::size_t key = writes_[number - 1].key;
+    Write& write = writes_[number - 1];
+    const std::size_t key = write.key;
     const bool applied = StatusOf(response).ok();
+    if (applied) write.acknowledged = std::min(write.acknowledged, collection_.world().now());
     if (applied && keys_[key].acknowledged != number) ++acknowledged_;
     if (applied) keys_[key].head = keys_[key].acknowledged = number;
     if (life_ % 2 == 1 && random_.Chance(1, 8)) return Send(number, request);
@@ -180,7 +185,7 @@ void LinkedWrites::Send(std::uint64_t number, const v1::ClientRequest& request) 
 // They are in the order of their numbers.
 std::vector<std::string> LinkedWrites::Spaces() const {
   std::vector<std::string> spaces = {kFirstSpace, options_.second_space};
-  if (options_.declared) spaces.emplace_back(kLinkTtlSpace);
+  if (options_.declared) spaces.emplace_back(kTtlSpace);
   return spaces;
 }
 
@@ -193,7 +198,7 @@ std::vector<std::string> LinkedWrites::ExpectedChanges(
         continue;
       }
       if (change.has_put()) {
-        expected.push_back(DescribePut(space, change.key(), change.put(), space == kLinkTtlSpace));
+        expected.push_back(DescribePut(space, change.key(), change.put(), space == kTtlSpace));
       } else if (change.delete_()) {
         expected.push_back(fmt::format("delete {}/{}", space, change.key()));
       } else {
@@ -214,13 +219,13 @@ LinkedWrites::Match LinkedWrites::Identify(const api::v1::ChangeEvent& event,
     return {.problem = "is of a key that was not selected"};
   }
   if (event.changes_size() == 1 && event.changes(0).expired()) {
-    return {.problem = event.changes(0).space() == kLinkTtlSpace ? "" : "expires a lasting record"};
+    return {.problem = event.changes(0).space() == kTtlSpace ? "" : "expires a lasting record"};
   }
   Match match{.key = static_cast<std::size_t>(key - keys_.begin())};
   const std::vector<std::string> spaces = Spaces();
   std::vector<std::string> changes;
   for (const api::v1::RecordChange& change : event.changes()) {
-    if (change.key() == kLinkHead) match.number = LinkNumber(change.put());
+    if (change.key() == kHead) match.number = LinkNumber(change.put());
     // An erase also covers the spaces of other workloads.
     if (!change.has_delete_range() || std::ranges::count(spaces, change.space()) > 0) {
       changes.push_back(DescribeChange(change));
@@ -248,7 +253,7 @@ LinkedWrites::Match LinkedWrites::Identify(const api::v1::ChangeEvent& event,
 std::vector<std::uint64_t> LinkedWrites::HeadsIn(const ScannedRecords& records) const {
   std::vector<std::uint64_t> heads(keys_.size());
   for (const v1::Record& record : records) {
-    if (record.space() != kFirstSpace || record.key() != kLinkHead) continue;
+    if (record.space() != kFirstSpace || record.key() != kHead) continue;
     const auto key = std::ranges::find(keys_, record.string_key(), &Key::sharding_key);
     if (key != keys_.end()) heads[key - keys_.begin()] = LinkNumber(record.value());
   }

@@ -18,17 +18,29 @@ namespace etalon::sim {
 class LinkedWrites {
  public:
   static constexpr char kFirstSpace[] = "rows";
+  static constexpr char kTtlSpace[] = "timed";
+  static constexpr char kHead[] = "head";
 
   struct Options {
     std::size_t keys = 6;
     Duration pause = std::chrono::milliseconds(400);  // The longest between two calls of a writer.
     std::string second_space = "accounts";            // Each write has a change in both spaces.
     bool declared = false;  // The collection has the function and the TTL space of Declare.
+    bool some_never_expire = false;  // Of the records in that space.
   };
   struct Key {
     std::string sharding_key;
     std::uint64_t head = 0;          // As the writer last saw it. 0 means none.
     std::uint64_t acknowledged = 0;  // The latest such write.
+  };
+  struct Write {
+    std::size_t key = 0;
+    std::uint64_t parent = 0;
+    bool must_fail = false;    // Its condition never holds.
+    bool by_function = false;  // The order of its changes is not specified.
+    v1::MutateArgs args = {};
+    SteadyTime sent = {};
+    SteadyTime acknowledged = SteadyTime::max();  // For the first time.
   };
   // What an event is. Without a number or a problem, it is not of these writers.
   struct Match {
@@ -49,6 +61,7 @@ class LinkedWrites {
 
   const Options& options() const { return options_; }
   const std::vector<Key>& keys() const { return keys_; }
+  const std::vector<Write>& all() const { return writes_; }  // Write n has index n - 1.
   // Writes with higher numbers have not been sent yet.
   std::uint64_t last_number() const { return writes_.size(); }
   std::uint64_t acknowledged() const { return acknowledged_; }
@@ -58,14 +71,6 @@ class LinkedWrites {
   std::vector<std::uint64_t> HeadsIn(const ScannedRecords& records) const;
 
  private:
-  struct Write {
-    std::size_t key = 0;
-    std::uint64_t parent = 0;
-    bool must_fail = false;    // Its condition never holds.
-    bool by_function = false;  // The order of its changes is not specified.
-    v1::MutateArgs args = {};
-  };
-
   void Later(std::size_t key, void (LinkedWrites::*step)(std::size_t));
   void ReadHead(std::size_t key);
   void WriteNext(std::size_t key);
@@ -80,8 +85,8 @@ class LinkedWrites {
   Random random_;
   const std::uint64_t client_ = random_.NextId();
   std::vector<Key> keys_;
-  std::vector<Write> writes_;  // Write n has index n - 1.
-  int life_ = 0;               // Odd while the writers run.
+  std::vector<Write> writes_;
+  int life_ = 0;  // Odd while the writers run.
   int in_flight_ = 0;
   std::uint64_t acknowledged_ = 0;
 };

@@ -74,5 +74,6 @@ Outcome RunNodes(SimWorld& world);
 Outcome RunBackup(SimWorld& world);
 Outcome RunRestore(SimWorld& world);
 Outcome RunRefill(SimWorld& world);
+Outcome RunArchive(SimWorld& world);
 
 }  // namespace etalon::sim

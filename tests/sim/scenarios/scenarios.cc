@@ -73,6 +73,8 @@ const std::vector<Scenario>& Scenarios() {
        3, 0, nullptr, RunRefill},
       {"feed", "watchers meet trims, new and removed shards, rollbacks and resets", 16, 0, nullptr,
        RunFeed},
+      {"archive", "restores to times and points, across resharding, wrong clocks and resets", 16, 0,
+       nullptr, RunArchive},
       WithFeed<RunTransfer>("transfer+feed", 3),
       WithFeed<RunSplit>("split+feed", 1),
       WithFeed<RunRebalance>("rebalance+feed", 1),
