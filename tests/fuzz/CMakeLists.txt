@@ -21,6 +21,7 @@ function(etalon_fuzz)
   endif()
 endfunction()
 
+etalon_fuzz(NAME archive DEPS backup backup_testing security)
 etalon_fuzz(NAME backup DEPS backup security)
 etalon_fuzz(NAME elements SANITIZED DEPS proto wire)
 etalon_fuzz(NAME http DEPS kube_http)
