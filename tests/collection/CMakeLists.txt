@@ -47,6 +47,7 @@ add_executable(point_in_time_test ${sources})
 etalon_test_code(point_in_time_test etalon_rpc_client)
 target_link_libraries(point_in_time_test PRIVATE collection_testing etalon_child_process etalon_client GTest::gtest_main GTest::gmock)
 target_compile_definitions(point_in_time_test PRIVATE ETALON_S3_SERVER="${PROJECT_SOURCE_DIR}/tests/s3/server"
+                                                      ETALON_FIXTURES="${PROJECT_SOURCE_DIR}/tests/fixtures"
                                                       ETALON_WRONG_CLOCK_PRELOAD="$<TARGET_FILE:wrong_clock_preload>")
 add_dependencies(point_in_time_test wrong_clock_preload)
 gtest_discover_tests(

@@ -1,4 +1,5 @@
 // etalonctl backup archive, started by hand, and the commands that use its archive.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -171,6 +172,25 @@ TEST_F(Archiver, WritesToAnEncryptedBucketThatIsDownAtFirst) {
   target->AwaitWhole();
   ledger.ExpectState(ExportCustomers(*target), point);
   EXPECT_THAT(FilesOf(server.bucket_dir(), "rebuilt"), ::testing::IsEmpty());
+}
+
+TEST(StoredArchive, StaysReadable) {
+  const TempDir dir;
+  const auto export_at = [&dir](const std::string& state) {
+    const auto exported = RunShell(
+        fmt::format("cd '{}' && tar --no-same-owner -xzf '{}/archive-1.tar.gz' && '{}/etalonctl' "
+                    "export --from-backup . {} 2>/dev/null",
+                    dir.path(), ETALON_FIXTURES, ETALON_BIN_DIR, state));
+    return exported.text;
+  };
+  EXPECT_EQ(export_at("--point middle"),
+            R"({"shardKey":"kept","space":"accounts","key":"profile","value":"first"}
+{"shardKey":"erased","space":"customers","key":"profile","value":"gone"}
+)");
+  EXPECT_EQ(export_at("--time latest"),
+            R"({"shardKey":"kept","space":"accounts","key":"profile","value":"second"}
+{"shardKey":"kept","space":"logins","key":"far","value":"F","expiresAtMillis":32503680000000}
+)");
 }
 
 }  // namespace
