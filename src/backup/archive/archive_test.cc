@@ -301,6 +301,16 @@ TEST_F(ArchiveTest, ABackupOfALostHistoryIsNoBase) {
   EXPECT_EQ(Find(At(30))->id, bases_[0].id);
 }
 
+TEST_F(ArchiveTest, AWindowAfterARollbackNeedsItsOwnBase) {
+  WriteAt(12, 1, "lost");
+  BackUpAt(13);
+  runtime_.At(25, [this] { cluster_.shards[1] = {.entries = {}, .digest = 8}; });
+  ArchiveUntil(55);
+  EXPECT_TRUE(cluster_.report.needs_base());
+  EXPECT_THAT(CreatePoint(cluster_, admin_, runtime_, "p", seconds(60)).status().message(),
+              HasSubstr("no backup has been made"));
+}
+
 TEST_F(ArchiveTest, TheLatestStateIsNotOlderThanABackup) {
   ArchiveUntil(15);
   BackUp(CutNow());

@@ -94,8 +94,9 @@ class Archiver {
     if (report_.window() == seal.window() && !report_.needs_base() && now < check_base_at_) {
       return OkStatus();
     }
-    ETALON_ASSIGN_OR_RETURN(const bool has_base, WindowHasBase(context_.store, context_.runtime,
-                                                               finder_.deployment(), seal));
+    ETALON_ASSIGN_OR_RETURN(
+        const bool has_base,
+        WindowHasBase(context_.store, context_.runtime, replicas_, finder_.deployment(), seal));
     report_.set_window(seal.window());
     report_.set_needs_base(!has_base);
     check_base_at_ = now + kBaseCheckPeriod;

@@ -55,8 +55,9 @@ Result<std::int64_t> CreatePoint(Storages& storages, ObjectStore& store, Runtime
   const ArchiveLayout layout(CollectionId(topology->collection()), finder.deployment());
   ETALON_RETURN_IF_ERROR(CheckPointIsNew(store, layout, name));
   ETALON_ASSIGN_OR_RETURN(const ArchiveHead first, ReadArchiveHead(store, layout));
+  JournalReplicas replicas(storages, finder, runtime);
   ETALON_ASSIGN_OR_RETURN(const bool has_base,
-                          WindowHasBase(store, runtime, finder.deployment(), first.seal));
+                          WindowHasBase(store, runtime, replicas, finder.deployment(), first.seal));
   if (!has_base) {
     return FailedPrecondition(
         Reason::kNone,

@@ -39,14 +39,19 @@ ObjectVisitor SealCollector(const ArchiveLayout& layout, std::vector<ListedSeal>
   };
 }
 
-// A cut of a history that was lost can have higher indexes than the start of a later window.
-bool ContinuesHistory(const v1::WatchPosition& cut, const v1::WatchPosition& start) {
-  return std::ranges::all_of(start.cursors(), [&cut](const v1::JournalCursor& first) {
-    const auto own = std::ranges::find(cut.cursors(), first.shard(), &v1::JournalCursor::shard);
-    if (own == cut.cursors().end() || own->history().term() > first.history().term()) return true;
-    return own->history().term() == first.history().term() &&
-           own->history().digest() == first.history().digest();
-  });
+// A cut of a history that was lost can have higher indexes than the start of a later window. Only
+// the shards can tell, because the newest seal has no earlier digests.
+bool IsOfLostHistory(JournalReplicas& replicas, const v1::WatchPosition& cut) {
+  for (int first = 0; first < cut.cursors_size();) {
+    std::vector<v1::JournalRequest> requests;
+    for (; first < cut.cursors_size() && requests.size() < JournalReplicas::kConcurrency; ++first) {
+      *requests.emplace_back().mutable_cursor() = cut.cursors(first);
+    }
+    for (const Result<v1::JournalResponse>& page : replicas.Send(requests)) {
+      if (page.status().reason() == Reason::kHistoryChanged) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -109,19 +114,19 @@ Result<v1::Seal> ReadSeal(ObjectStore& store, const ArchiveLayout& layout, const
                      store.Describe() + " lists " + path + " but does not return it");
 }
 
-Result<bool> WindowHasBase(ObjectStore& store, const Runtime& runtime, std::uint64_t deployment,
-                           const v1::Seal& seal) {
+Result<bool> WindowHasBase(ObjectStore& store, const Runtime& runtime, JournalReplicas& replicas,
+                           std::uint64_t deployment, const v1::Seal& seal) {
   ETALON_ASSIGN_OR_RETURN(auto backups,
                           ListCollection(store, CollectionId(seal.to().collection())));
   const Cut start = Cut::Of(seal.window_from());
   std::erase_if(backups, [&](const ListedBackup& backup) {
     return !backup.manifest.ok() || backup.manifest->deployment != deployment ||
-           !backup.manifest->cuts ||
-           !Cut::Of(backup.manifest->cuts->changes_from).Includes(start) ||
-           !ContinuesHistory(backup.manifest->cuts->changes_from, seal.window_from());
+           !backup.manifest->cuts || !Cut::Of(backup.manifest->cuts->changes_from).Includes(start);
   });
   ETALON_RETURN_IF_ERROR(ReadStates(store, runtime.UnixMillis(), &backups));
-  return std::ranges::any_of(backups, [](const ListedBackup& base) { return !base.state.damaged; });
+  return std::any_of(backups.rbegin(), backups.rend(), [&replicas](const ListedBackup& base) {
+    return !base.state.damaged && !IsOfLostHistory(replicas, base.manifest->cuts->consistent_from);
+  });
 }
 
 std::int64_t CompleteMillis(const v1::Seal& seal) {

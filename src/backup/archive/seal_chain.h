@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "backup/format/archive_files.h"
+#include "backup/journal/journal_replicas.h"
 #include "backup/object_store.h"
 #include "backup/runtime.h"
 #include "common/status.h"
@@ -39,9 +40,10 @@ bool SettlesPredecessor(const SealName& seal, const std::vector<ListedSeal>& sea
 // It fails as DecodeSeal does. A listed seal that the store does not return is UNAVAILABLE.
 Result<v1::Seal> ReadSeal(ObjectStore& store, const ArchiveLayout& layout, const ListedSeal& seal);
 
-// Whether a backup without known damage was begun in the seal's window.
-Result<bool> WindowHasBase(ObjectStore& store, const Runtime& runtime, std::uint64_t deployment,
-                           const v1::Seal& seal);
+// Whether a backup without known damage was begun in the seal's window, and no shard denies its
+// history.
+Result<bool> WindowHasBase(ObjectStore& store, const Runtime& runtime, JournalReplicas& replicas,
+                           std::uint64_t deployment, const v1::Seal& seal);
 
 // The Unix time up to which the archive has the changes of all shards, with this seal.
 std::int64_t CompleteMillis(const v1::Seal& seal);

@@ -64,7 +64,9 @@ Result<v1::JournalResponse> JournalReplicas::SendOne(const v1::ShardInfo& info, 
   }
   // Replicas that time out must not take most of the time from the other shards.
   const SteadyTime now = runtime_.Now();
-  if (reads) shard.retry_at = now + std::max<Duration>(kShortestReadPause, 3 * (now - started));
+  if (reads && !EndsReading(failure)) {
+    shard.retry_at = now + std::max<Duration>(kShortestReadPause, 3 * (now - started));
+  }
   return failure.Annotate(info.name());
 }
 
