@@ -11,7 +11,7 @@ one wrong confirmation is enough to lose events. It confirms at once, which is t
 
 from collections.abc import Iterable, Iterator
 from enum import IntEnum
-from itertools import combinations
+from itertools import combinations, pairwise
 from typing import NamedTuple
 
 
@@ -268,7 +268,7 @@ class Seals:
     def violation(self, archive: Archive) -> str | None:
         """Returns what is wrong in this state."""
         seals = chain(archive.seals)
-        if any(earlier.end != later.start for earlier, later in zip(seals, seals[1:])):
+        if any(earlier.end != later.start for earlier, later in pairwise(seals)):
             return "the chain skips or repeats an event"
         if seals[-1].end < archive.confirmed:
             return "a confirmed cursor or a returned point is beyond the chain"

@@ -25,7 +25,7 @@ Status AdvanceCut(JournalReplicas& replicas, router::ShardCursors& cursors, std:
   for (const auto& [shard, cursor] : cursors.all()) {
     if (auto request = cursors.TakeRequest(shard)) requests.push_back(*std::move(request));
   }
-  const Status stale = Unavailable(Reason::kStaleTopology, "the topology has changed");
+  Status stale = Unavailable(Reason::kStaleTopology, "the topology has changed");
   Status failure = requests.empty() ? stale : OkStatus();
   const std::vector<Result<v1::JournalResponse>> responses = replicas.Send(requests);
   // Failures come last, because another shard's arrival shows that a new shard is needed.
