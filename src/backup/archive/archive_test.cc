@@ -317,7 +317,24 @@ TEST_F(ArchiveTest, TheLatestStateIsNotOlderThanABackup) {
   cluster_.Append(1, Time(15));
   runtime_.Sleep(seconds(100));
   BackUp(CutNow());
-  EXPECT_THAT(Replayed(Latest()), Says(" is newer"));
+  EXPECT_EQ(Find(Latest())->id, bases_.back().id);
+  EXPECT_THAT(Replayed(Latest()), IsEmpty());
+  const Manifest plain{
+      .label = "manual", .collection = kOrders, .started_millis = Time(200), .bucket_count = 2};
+  runtime_.Sleep(seconds(100));
+  ASSERT_TRUE(WriteBackup(admin_, runtime_, plain, RecordsWith("v"), TwoBuckets(), 10).ok());
+  EXPECT_THAT(Replayed(Latest()), Says(" is newer. Name that backup"));
+}
+
+TEST_F(ArchiveTest, ABackupWithAFutureDateIsNotTheLatestState) {
+  runtime_.At(5, [this] {
+    runtime_.SetClockError(std::chrono::hours(1));
+    BackUp(CutNow());
+    runtime_.SetClockError({});
+  });
+  WriteAt(12, 1, "a");
+  ArchiveUntil(25);
+  EXPECT_THAT(Replayed(Latest()), ElementsAre("a"));
 }
 
 TEST_F(ArchiveTest, AnOutageOfTheStoreLeavesNoGap) {
@@ -448,6 +465,7 @@ TEST_F(ArchiveTest, AStateHasTheSpacesAndFunctionsOfItsTime) {
   const auto spaces = [this](double second) {
     std::vector<std::string> names;
     const Manifest state = Find(At(second)).value();
+    names.reserve(state.spaces.size());
     for (const v1::Space& space : state.spaces) names.push_back(space.name());
     return names;
   };

@@ -31,6 +31,7 @@ struct PastState {
   std::int64_t millis = 0;
   std::map<ShardUid, std::int64_t> stopped_millis = {};  // The shards that have not reached it.
   std::set<ShardUid> behind = {};
+  const ListedBackup* backup = nullptr;  // If set, it is the state by itself.
 };
 
 std::string DescribeNearestTimes(const Timeline& timeline, std::int64_t millis) {
@@ -142,19 +143,26 @@ Result<PastState> LatestState(ObjectStore& store, Runtime& runtime, const Timeli
   std::size_t last = base->span.last;
   while (last + 1 < seals.size() && seals[last + 1].run == seals[last].run) ++last;
   const std::string time = FormatArchiveTime(seals[last].sealed_millis);
+  ETALON_ASSIGN_OR_RETURN(PastState state, StateOfSeal(store, timeline, last));
+  const auto newer = std::find_if(backups.rbegin(), backups.rend(), [&](const ListedBackup& other) {
+    const Manifest& manifest = *other.manifest;
+    // A date can be wrong, so the cuts must agree with it.
+    return !manifest.gaps.partial() && !other.state.damaged &&
+           manifest.started_millis > state.millis &&
+           (!manifest.cuts || Cut::Of(manifest.cuts->changes_from).Includes(state.cut));
+  });
+  if (newer != backups.rend()) {
+    const std::string why = "the archive's last recoverable time is " + time + ", but the backup " +
+                            newer->id + " is newer";
+    if (!newer->manifest->cuts)
+      return FailedPrecondition(Reason::kNone, why + ". Name that backup, or that time");
+    runtime.OnWarning(FailedPrecondition(Reason::kNone, why + ", so it is the latest state"));
+    state.backup = &*newer;
+    return state;
+  }
   if (timeline.last_damaged_number > seals[last].listed.name.number) {
     return DataLoss("the latest state cannot be restored: " + timeline.summary.problems.back() +
                     ". The last valid time is " + time);
-  }
-  ETALON_ASSIGN_OR_RETURN(PastState state, StateOfSeal(store, timeline, last));
-  for (const ListedBackup& other : backups) {
-    if (other.manifest->gaps.partial() || other.state.damaged ||
-        other.manifest->started_millis <= seals[last].sealed_millis) {
-      continue;
-    }
-    return FailedPrecondition(Reason::kNone, "the archive's last recoverable time is " + time +
-                                                 ", but the backup " + other.id +
-                                                 " is newer. Name that backup, or that time");
   }
   if (last + 1 < seals.size()) {
     runtime.OnWarning(FailedPrecondition(
@@ -269,6 +277,13 @@ Result<ListedBackup> FindState(ObjectStore& store, Runtime& runtime, const Selec
   }
   ETALON_ASSIGN_OR_RETURN(const PastState state,
                           StateOf(store, runtime, timeline, backups, *selector.target));
+  if (state.backup != nullptr) {
+    ListedBackup alone = *state.backup;
+    const std::int64_t started = alone.manifest->started_millis;
+    alone.manifest->replay = std::make_shared<const ReplayPlan>(ReplayPlan{
+        .description = FormatArchiveTime(started), .reached_millis = {{"all shards", started}}});
+    return alone;
+  }
   const Timeline::Base* base = timeline.BaseFor(state.span.last, state.cut);
   if (base == nullptr) return OutsideWindows(timeline, state.description, state.millis);
   ListedBackup found = base->backup;
