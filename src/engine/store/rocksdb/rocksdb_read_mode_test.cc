@@ -1,4 +1,5 @@
 // What each read mode may do with the disk, the block cache and file descriptors.
+#include <chrono>
 #include <filesystem>
 #include <iterator>
 #include <string>
@@ -191,10 +192,19 @@ TEST_F(ReadModeTest, TablesBeyondTheDescriptorLimitAreOpenedForEachRead) {
   const auto before = descriptors();
   RocksDbOptions options = harness_.SmallOptions();
   options.max_open_tables = 3;
+  // A compaction would change the number of tables.
+  options.auto_compactions = false;
+  options.idle_after = Duration::zero();
   ASSERT_TRUE(ReopenWith(options).ok());
   ASSERT_GT(Gauge("tables"), 25);
   EXPECT_TRUE(Dump(*store_) == model_);
-  EXPECT_LT(descriptors() - before, 12);
+  // The store's own threads open tables for a moment too.
+  auto kept = descriptors() - before;
+  for (int attempt = 0; attempt < 3000 && kept >= 12; ++attempt) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    kept = descriptors() - before;
+  }
+  EXPECT_LT(kept, 12);
 
   const auto snapshot = store_->NewSnapshot();
   store_.reset();
