@@ -90,7 +90,9 @@ Outcome RunDrop(SimWorld& world) {
   Cluster cluster(world, options);
   if (!cluster.Form(kDropStepLimit) || !FillDoomedSpace(cluster)) return Failed("the setup fails");
   Chaos chaos(cluster, std::chrono::seconds(1));
-  Accounts accounts(cluster, {.customers = 4, .pause = std::chrono::milliseconds(100)});
+  Accounts accounts(
+      cluster,
+      {.customers = 4, .pause = std::chrono::milliseconds(100), .closed_space = kDoomedName});
   CheckedRun run(cluster);
   run.Add(accounts);
   RoughNetwork(world);

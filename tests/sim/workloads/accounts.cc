@@ -1,5 +1,6 @@
 #include "sim/workloads/accounts.h"
 
+#include <algorithm>
 #include <memory>
 #include <numeric>
 #include <optional>
@@ -33,7 +34,7 @@ void Expect(v1::TxnArgs* txn, const char* space, const std::string& key,
 }  // namespace
 
 Accounts::Accounts(Collection& collection, Options options)
-    : collection_(collection), options_(options) {
+    : collection_(collection), options_(std::move(options)) {
   for (int i = 0; i < options_.customers; ++i) {
     customers_.push_back({DrawKey(collection, "customer-", i)});
   }
@@ -155,7 +156,10 @@ void Accounts::Looked(const Scan& scan) {
   Picture picture;
   ++reads_;
   // A replica that is behind may not have seen that the customer came.
-  const bool behind = scan.mode != v1::MODE_RW && scan.records.empty();
+  const bool behind = scan.mode != v1::MODE_RW &&
+                      std::ranges::all_of(scan.records, [this](const v1::Record& record) {
+                        return record.space() == options_.closed_space;
+                      });
   if (!behind && !Parse(customer, scan, &picture)) {
     return FailCustomer(customer, "a scan found " + std::to_string(scan.records.size()) +
                                       " records of a customer and its accounts");

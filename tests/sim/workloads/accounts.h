@@ -25,6 +25,8 @@ class Accounts final : public Workload {
     std::int64_t start = 1000;
     Duration pause = std::chrono::milliseconds(10);
     Duration timeout = std::chrono::seconds(4);
+    // It is closed before the start. Only a replica that has no customer yet may still show it.
+    std::string closed_space = {};
   };
 
   Accounts(Collection& collection, Options options);
