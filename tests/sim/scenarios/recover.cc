@@ -56,8 +56,7 @@ class Recovery {
   bool Play() {
     // Nobody is promised anything by a majority that is lost later: no write is under way then.
     StopClients();
-    if (!run_.Until([&] { return ClientsIdle(); }, seconds(30), "calls are never answered"))
-      return false;
+    if (!AwaitIdleClients()) return false;
     if (!EndEarlierMoves()) return false;
     if (!MoveBehindItsBack()) return false;
     LoseTheOthers();
@@ -82,6 +81,20 @@ class Recovery {
   void StartClients() { std::ranges::for_each(clients_, &Workload::Start); }
   void StopClients() { std::ranges::for_each(clients_, &Workload::Stop); }
   bool ClientsIdle() const { return std::ranges::all_of(clients_, &Workload::idle); }
+
+  // Each lost message costs a map call its whole timeout, so only a network without losses
+  // bounds the wait.
+  bool AwaitIdleClients() {
+    const auto idle = [this] { return ClientsIdle(); };
+    bool reached = false;
+    if (!run_.Until(idle, seconds(30), &reached)) return false;
+    if (reached) return true;
+    std::uint32_t& loss = cluster_.world().net().options().loss_permille;
+    const std::uint32_t rough = std::exchange(loss, 0);
+    reached = run_.Until(idle, seconds(30), "calls are never answered");
+    loss = rough;
+    return reached;
+  }
 
   // One that the survivor does not hear of would lose its bucket, and no story is about that.
   bool EndEarlierMoves() {
