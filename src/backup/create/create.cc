@@ -15,6 +15,7 @@
 #include "backup/repository/storage_clock.h"
 #include "backup/retrier.h"
 #include "backup/shard_finder.h"
+#include "proto/format.h"
 
 namespace etalon::backup {
 namespace {
@@ -117,7 +118,9 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
   }
   // A space may have been added meanwhile.
   ETALON_RETURN_IF_ERROR(CheckFormatHolds(*topology, options));
-  manifest.data_format = totals.data_format;
+  // Format 7 adds only the fence to what a backup holds, so version 0.3.0 can restore one without.
+  const bool as_format_6 = totals.data_format == kJournalFormat && totals.fence.era() == 0;
+  manifest.data_format = as_format_6 ? kMutateFormat : totals.data_format;
   manifest.latest_expiry_micros = totals.latest_expiry_micros;
   manifest.fence = totals.fence;
   manifest.bucket_count = topology->bucket_count();
