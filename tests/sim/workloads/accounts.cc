@@ -137,6 +137,7 @@ bool Accounts::Parse(const Customer& customer, const Scan& scan, Picture* pictur
   int customers = 0;
   int accounts = 0;
   for (const v1::Record& record : scan.records) {
+    if (record.space() == options_.closed_space) return false;
     if (record.space() == "customers" && record.key() == customer.name) {
       picture->count = std::stoull(record.value());
       ++customers;
