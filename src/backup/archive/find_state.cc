@@ -279,9 +279,10 @@ Result<ListedBackup> FindState(ObjectStore& store, Runtime& runtime, const Selec
                           StateOf(store, runtime, timeline, backups, *selector.target));
   if (state.backup != nullptr) {
     ListedBackup alone = *state.backup;
-    const std::int64_t started = alone.manifest->started_millis;
+    // Its cuts confirm only that it includes the seal, whatever its date says.
+    const std::int64_t reached = timeline.seals[state.span.last].complete_millis;
     alone.manifest->replay = std::make_shared<const ReplayPlan>(ReplayPlan{
-        .description = FormatArchiveTime(started), .reached_millis = {{"all shards", started}}});
+        .description = "the backup " + alone.id, .reached_millis = {{"all shards", reached}}});
     return alone;
   }
   const Timeline::Base* base = timeline.BaseFor(state.span.last, state.cut);
