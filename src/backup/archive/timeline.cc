@@ -116,7 +116,10 @@ class TimelineReader {
       const std::string name = object.name.substr(0, object.name.rfind('.'));
       const std::string path = timeline_.layout.PointOf(name);
       if (!IsLabel(name) || !path.ends_with("/" + object.name)) continue;
-      Result<v1::RestorePoint> point = DecodePoint(path, store_.Get(path, kMaxArchiveFileBytes));
+      const Result<std::string> stored = store_.Get(path, kMaxArchiveFileBytes);
+      if (stored.status().code() == Code::kNotFound)
+        ETALON_RETURN_IF_ERROR(ConfirmDeleted(store_, path));
+      Result<v1::RestorePoint> point = DecodePoint(path, stored);
       if (point.ok()) {
         timeline_.points.push_back({name, *std::move(point)});
       } else {
@@ -135,7 +138,10 @@ class TimelineReader {
       ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
       const SealName& name = chain[i].name;
       const std::string path = timeline_.layout.PathOf(name);
-      const Result<v1::Seal> seal = DecodeSeal(path, downloads->Next());
+      const Result<std::string> stored = downloads->Next();
+      if (stored.status().code() == Code::kNotFound)
+        ETALON_RETURN_IF_ERROR(ConfirmDeleted(store_, path));
+      const Result<v1::Seal> seal = DecodeSeal(path, stored);
       ETALON_ASSIGN_OR_RETURN(const std::vector<Status> faults, FaultsOf(name, seal));
       if (i > 0 && name.previous != chain[i - 1].name.id && IsAfterBase() &&
           (!seal.ok() || seal->window() != name.id)) {
@@ -179,10 +185,6 @@ class TimelineReader {
     if (faults.front().code() != Code::kDataLoss) return faults.front();
     ETALON_ASSIGN_OR_RETURN(const bool listed, IsListed(store_, path));
     if (!listed) return false;
-    if (faults.front().message() == "the archive file " + path + " is missing") {
-      return Unavailable(Reason::kNone,
-                         store_.Describe() + " lists " + path + " but does not return it");
-    }
     ArchiveSummary& summary = timeline_.summary;
     for (const Status& fault : faults) {
       if (++summary.damaged_files <= kMaxArchiveProblems)
