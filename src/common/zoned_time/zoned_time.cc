@@ -92,7 +92,7 @@ Result<absl::Time> ParseCalendarDate(std::string date) {
   for (const char* layout : {"%E4Y-%m-%d", "%a %b %d %E4Y", "%a %d %b %E4Y", "%d %b %E4Y"}) {
     absl::Time day;
     if (!absl::ParseTime(layout, date, &day, nullptr)) continue;
-    // The parser ignores the weekday. A wrong one means that somebody has edited half of the date.
+    // The parser ignores the weekday. A wrong one suggests that the date was only partly edited.
     const std::string weekday =
         absl::AsciiStrToUpper(absl::FormatTime("%a", day, absl::UTCTimeZone()));
     if (layout[1] == 'a' && !date.starts_with(weekday)) {
