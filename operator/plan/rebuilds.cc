@@ -68,9 +68,11 @@ Duration TimeToTakeOver(const Observed& seen, const ShardView& shard, const Repl
 // Returns an empty string unless a source is about to appear without another rebuild.
 std::string AwaitSource(const Observed& seen, const ShardView& shard, SteadyTime now) {
   for (const ReplicaView& replica : shard.replicas) {
-    if (replica.info == nullptr || !IsRebuilding(*replica.info)) continue;
+    // While a replica switches to its rebuilt store, it reports no identity and so has no `info`.
+    const v1::InfoResponse* info = replica.seen == nullptr ? nullptr : replica.seen->info.get();
+    if (info == nullptr || !IsRebuilding(*info)) continue;
     return fmt::format("{} is rebuilding its store from all replicas ({} MiB copied)", replica.name,
-                       replica.info->rebuild().bytes() >> 20);
+                       info->rebuild().bytes() >> 20);
   }
   for (const ReplicaView& replica : shard.replicas) {
     if (!IsVoterWithState(shard, replica) || replica.damaged()) continue;

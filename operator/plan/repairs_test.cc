@@ -286,6 +286,15 @@ TEST_F(RepairsTest, WithoutAnIntactVoterOneReplicaAfterAnotherRebuilds) {
   EXPECT_EQ(Rebuilt(), "orders-shard-0-0");
 }
 
+TEST_F(RepairsTest, NoOtherReplicaRebuildsWhileOneSwitchesToItsRebuiltStore) {
+  for (const std::uint32_t replica : {0, 1, 2}) Damage(replica);
+  v1::InfoResponse& switching = f_.Info(0, 1);
+  switching.Clear();
+  switching.mutable_rebuild()->set_phase(v1::RebuildState::RUNNING);
+  EXPECT_THAT(f_.Keys(), IsEmpty());
+  EXPECT_THAT(Says("Damaged"), HasSubstr("0-1 is rebuilding"));
+}
+
 TEST_F(RepairsTest, TheFollowerThatHasAppliedMostRebuildsFirstAndAgain) {
   for (const std::uint32_t replica : {0, 1, 2}) Damage(replica);
   f_.Info(0, 2).set_applied_index(f_.Info(0, 1).applied_index() + 1);
