@@ -24,10 +24,10 @@ etalon_library(
   NAME ctl_backup
   SOURCES backup/commands.cc backup/listing.cc backup/result_file.cc backup/runtime.cc backup/storages.cc
           backup/routers.cc export.cc backup/archive_commands.cc backup/archiver_command.cc backup/archiver_log.cc
-          backup/late_store.cc backup/past_state.cc
+          backup/past_state.cc
   HEADERS backup/commands.h backup/listing.h backup/result_file.h backup/runtime.h backup/storages.h
           backup/routers.h export.h backup/archive_commands.h backup/archiver_command.h backup/archiver_log.h
-          backup/late_store.h backup/past_state.h
+          backup/past_state.h
   DEPS backup backup_archive backup_rebuild backup_stores common ctl ctl_files env_posix refill repair rpc_client text
        zoned_time
   LIBS nlohmann_json::nlohmann_json fmt::fmt

@@ -108,7 +108,10 @@ class ArchiveTest : public ::testing::Test {
   }
   void ArchiveUntil(int second) {
     runtime_.StopAt(second);
-    EXPECT_EQ(RunArchiver(cluster_, store_, runtime_, options_).code(), Code::kCancelled);
+    EXPECT_EQ(RunArchiver(
+                  cluster_, [this] { return &store_; }, runtime_, options_)
+                  .code(),
+              Code::kCancelled);
     runtime_.StopAt(1 << 30);
   }
 

@@ -23,34 +23,32 @@ constexpr std::size_t kMaxProblemBytes = 600;
 // Starts a new ArchiveRun whenever one has ended, and reports after each interval.
 class Archiver {
  public:
-  Archiver(Storages& storages, ObjectStore& store, Runtime& runtime, const ArchiveOptions& options)
-      : finder_(storages), replicas_(storages, finder_, runtime), context_{storages,  finder_,
-                                                                           replicas_, store,
-                                                                           runtime,   options} {}
+  Archiver(Storages& storages, const StoreOpener& open, Runtime& runtime,
+           const ArchiveOptions& options)
+      : storages_(storages), open_(open), runtime_(runtime), options_(options) {}
 
   Status Run() {
-    Runtime& runtime = context_.runtime;
-    const Duration interval = context_.options.interval;
-    Random random(runtime.RandomId());
+    const Duration interval = options_.interval;
+    Random random(runtime_.RandomId());
     Backoff backoff(std::chrono::milliseconds(250),
                     std::min<Duration>(interval, std::chrono::seconds(30)));
-    for (SteadyTime seal_at = runtime.Now();;) {
+    for (SteadyTime seal_at = runtime_.Now();;) {
       const Status status = SealInterval(seal_at);
-      ETALON_RETURN_IF_ERROR(runtime.Interrupted());
+      ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
       if (status.ok()) {
         backoff.Reset();
-        seal_at = run_->is_hurried() ? runtime.Now()
-                                     : std::max(seal_at + interval, runtime.Now() + interval / 2);
+        seal_at = run_->is_hurried() ? runtime_.Now()
+                                     : std::max(seal_at + interval, runtime_.Now() + interval / 2);
       } else if (status.code() == Code::kAborted) {
         // The other archiver seals first from now on, for as long as it lives.
-        seal_at = runtime.Now() + interval * 5 / 4;
+        seal_at = runtime_.Now() + interval * 5 / 4;
         run_.reset();
         continue;
       }
       Report(status);
       if (status.ok()) continue;
       if (run_ && !run_->can_continue()) run_.reset();
-      runtime.Sleep(backoff.Next(random));
+      runtime_.Sleep(backoff.Next(random));
     }
   }
 
@@ -59,7 +57,11 @@ class Archiver {
     if (!run_) {
       ETALON_RETURN_IF_ERROR(finder_.AskSeeds().status());
       finder_.AskUnknownSeeds();
-      ETALON_RETURN_IF_ERROR(run_.emplace(context_).Open());
+      if (store_ == nullptr) {
+        ETALON_ASSIGN_OR_RETURN(store_, open_());
+      }
+      run_.emplace(ArchiveRun::Context{storages_, finder_, replicas_, *store_, runtime_, options_});
+      ETALON_RETURN_IF_ERROR(run_->Open());
     }
     return run_->SealInterval(seal_at);
   }
@@ -75,7 +77,7 @@ class Archiver {
       }
     }
     report_.set_problem(text::Printable(problem, kMaxProblemBytes));
-    if (context_.options.on_report) context_.options.on_report(report_);
+    if (options_.on_report) options_.on_report(report_);
     const ShardFinder::TopologyPtr topology = finder_.topology();
     if (!topology) return;
     std::vector<v1::JournalRequest> requests;
@@ -90,22 +92,25 @@ class Archiver {
   }
 
   Status CheckBase(const v1::Seal& seal) {
-    const SteadyTime now = context_.runtime.Now();
+    const SteadyTime now = runtime_.Now();
     if (report_.window() == seal.window() && !report_.needs_base() && now < check_base_at_) {
       return OkStatus();
     }
-    ETALON_ASSIGN_OR_RETURN(
-        const bool has_base,
-        WindowHasBase(context_.store, context_.runtime, replicas_, finder_.deployment(), seal));
+    ETALON_ASSIGN_OR_RETURN(const bool has_base, WindowHasBase(*store_, runtime_, replicas_,
+                                                               finder_.deployment(), seal));
     report_.set_window(seal.window());
     report_.set_needs_base(!has_base);
     check_base_at_ = now + kBaseCheckPeriod;
     return OkStatus();
   }
 
-  ShardFinder finder_;
-  JournalReplicas replicas_;
-  const ArchiveRun::Context context_;
+  Storages& storages_;
+  const StoreOpener& open_;
+  Runtime& runtime_;
+  const ArchiveOptions& options_;
+  ShardFinder finder_{storages_};
+  JournalReplicas replicas_{storages_, finder_, runtime_};
+  ObjectStore* store_ = nullptr;
   std::optional<ArchiveRun> run_;
   v1::ArchiveReport report_;
   SteadyTime check_base_at_;
@@ -113,12 +118,12 @@ class Archiver {
 
 }  // namespace
 
-Status RunArchiver(Storages& storages, ObjectStore& store, Runtime& runtime,
+Status RunArchiver(Storages& storages, const StoreOpener& open, Runtime& runtime,
                    const ArchiveOptions& options) {
   if (options.interval < std::chrono::seconds(1) || options.interval > std::chrono::hours(1)) {
     return InvalidArgument("the archiver's interval must be from 1 to 3600 seconds");
   }
-  return Archiver(storages, store, runtime, options).Run();
+  return Archiver(storages, open, runtime, options).Run();
 }
 
 }  // namespace etalon::backup

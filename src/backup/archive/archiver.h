@@ -14,6 +14,9 @@
 
 namespace etalon::backup {
 
+// Returns the location, which must outlive the archiver. It is called until it has succeeded.
+using StoreOpener = std::function<Result<ObjectStore*>()>;
+
 struct ArchiveOptions {
   Duration interval = std::chrono::seconds(30);  // Between seals. From 1 s to 1 hour.
   // Called after each interval, also after a failed one.
@@ -26,7 +29,7 @@ struct ArchiveOptions {
 // Continues from the newest seal, and keeps no other state. It retries every failure, and may run
 // beside other archivers. It returns only once the runtime is interrupted, or with INVALID_ARGUMENT
 // for the options.
-Status RunArchiver(Storages& storages, ObjectStore& store, Runtime& runtime,
+Status RunArchiver(Storages& storages, const StoreOpener& open, Runtime& runtime,
                    const ArchiveOptions& options);
 
 }  // namespace etalon::backup

@@ -15,7 +15,6 @@
 #include "backup/stores/open_store.h"
 #include "common/text/utf8.h"
 #include "ctl/backup/archiver_log.h"
-#include "ctl/backup/late_store.h"
 #include "ctl/backup/runtime.h"
 #include "ctl/backup/storages.h"
 
@@ -72,14 +71,17 @@ class ArchiverCommand {
     ETALON_ASSIGN_OR_RETURN(const OpenedStorages collection, AwaitCollection());
     Result<std::unique_ptr<backup::ObjectStore>> store = OpenLocation();
     if (store.status().code() == Code::kInvalidArgument) return store.status();
-    if (!store.ok()) {
-      runtime_.OnProblem(store.status());
-      // The archiver starts anyway, because its reports tell the operator what is wrong.
-      store = OpenStoreLate(options_.location, [this] { return OpenLocation(); });
-    }
-    runtime_.Print("the archiver has started for " + (*store)->Describe());
+    // After any other failure the archiver starts, because its reports tell the operator the cause.
+    if (!store.ok()) runtime_.OnProblem(store.status());
+    runtime_.Print("the archiver has started for " +
+                   (store.ok() ? (*store)->Describe() : options_.location));
+    const auto open = [&]() -> Result<backup::ObjectStore*> {
+      if (!store.ok()) store = OpenLocation();
+      ETALON_RETURN_IF_ERROR(store.status());
+      return store->get();
+    };
     return backup::RunArchiver(
-        *collection.storages, **store, runtime_,
+        *collection.storages, open, runtime_,
         {.interval = options_.interval,
          .on_report = [this](const v1::ArchiveReport& report) { runtime_.OnReport(report); }});
   }

@@ -88,7 +88,8 @@ void ArchivePrograms::Archive(Process& process) {
     if (report.window() != 0) record_.windows.insert(report.window());
   };
   const bool tiny = random_.Chance(1, 3);
-  const Status ended = backup::RunArchiver(process.program, process.store, process.program,
+  const auto open = [&process] { return &process.store; };
+  const Status ended = backup::RunArchiver(process.program, open, process.program,
                                            {.interval = options_.interval,
                                             .on_report = note,
                                             .segment_bytes = tiny ? 1000U : 20'000U,
