@@ -44,7 +44,7 @@ etalon_library(
   HEADERS archive/archive_run.h archive/archiver.h archive/change_retention.h archive/find_state.h archive/leader_marks.h
           archive/points.h archive/seal_chain.h archive/seal_writer.h archive/segment_check.h archive/time_cut.h
           archive/timeline.h archive/windows.h
-  DEPS backup text
+  DEPS backup text zoned_time
   TESTS archive/archive_test.cc
   TEST_DEPS backup_testing)
 

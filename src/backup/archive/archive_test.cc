@@ -23,6 +23,7 @@
 #include "backup/repository/holds.h"
 #include "backup/testing/journaled_shards.h"
 #include "backup/testing/repository.h"
+#include "common/zoned_time/zoned_time.h"
 
 namespace etalon::backup {
 namespace {
@@ -173,9 +174,9 @@ TEST_F(ArchiveTest, ATimeHasTheChangesUpToIt) {
 TEST_F(ArchiveTest, ATimeOutsideTheWindowNamesTheNearestOne) {
   WriteAt(0, 1, "before the base", 1);
   ArchiveUntil(35);
-  EXPECT_THAT(Replayed(At(0.5)), Says("nearest valid time is " + FormatArchiveTime(Time(10))));
-  EXPECT_THAT(Replayed(At(-5)), Says("nearest valid time is " + FormatArchiveTime(Time(10))));
-  EXPECT_THAT(Replayed(At(31)), Says("nearest valid time is " + FormatArchiveTime(Time(30))));
+  EXPECT_THAT(Replayed(At(0.5)), Says("nearest valid time is " + FormatUtcTime(Time(10))));
+  EXPECT_THAT(Replayed(At(-5)), Says("nearest valid time is " + FormatUtcTime(Time(10))));
+  EXPECT_THAT(Replayed(At(31)), Says("nearest valid time is " + FormatUtcTime(Time(30))));
 }
 
 TEST_F(ArchiveTest, ABaseIsChosenOnlyIfItEndsBeforeTheTarget) {
@@ -195,8 +196,7 @@ TEST_F(ArchiveTest, WrongDatesAreBoundedByTheSeals) {
   WriteAt(23, 1, "right");
   WriteAt(32, 2, "behind", -3600);
   ArchiveUntil(45);
-  EXPECT_THAT(Replayed(At(15)),
-              Says(FormatArchiveTime(Time(10)) + " and " + FormatArchiveTime(Time(20))));
+  EXPECT_THAT(Replayed(At(15)), Says(FormatUtcTime(Time(10)) + " and " + FormatUtcTime(Time(20))));
   EXPECT_THAT(Replayed(At(20)), ElementsAre("ahead"));
   EXPECT_THAT(Replayed(At(25)), ElementsAre("ahead", "right"));
   EXPECT_THAT(Replayed(At(31)), Says("clocks were wrong"));
@@ -414,8 +414,8 @@ TEST_F(ArchiveTest, DamageEndsTheWindow) {
     EXPECT_THAT(Replayed(At(50)), Says("/changes/"));
     EXPECT_EQ(Summary(SegmentCheck::kContents).damaged_files, 1U);
     EXPECT_EQ(Summary().windows.at(0).last_millis, Time(30));
-    EXPECT_THAT(Replayed(At(50)), Says("nearest valid time is " + FormatArchiveTime(Time(30))));
-    EXPECT_THAT(Replayed(Latest()), Says("last valid time is " + FormatArchiveTime(Time(30))));
+    EXPECT_THAT(Replayed(At(50)), Says("nearest valid time is " + FormatUtcTime(Time(30))));
+    EXPECT_THAT(Replayed(Latest()), Says("last valid time is " + FormatUtcTime(Time(30))));
     EXPECT_THAT(Replayed(At(25)), ElementsAre("a"));
   }
 }

@@ -16,6 +16,7 @@
 #include "backup/archive/timeline.h"
 #include "backup/format/replay_plan.h"
 #include "backup/repository/states.h"
+#include "common/zoned_time/zoned_time.h"
 #include "engine/bucket/time_ranges.h"
 
 namespace etalon::backup {
@@ -39,9 +40,8 @@ std::string DescribeNearestTimes(const Timeline& timeline, std::int64_t millis) 
   std::string later;
   for (const RecoveryWindow& window : timeline.Windows()) {
     if (window.first_millis <= millis)
-      earlier = FormatArchiveTime(std::min(window.last_millis, millis));
-    if (window.first_millis > millis && later.empty())
-      later = FormatArchiveTime(window.first_millis);
+      earlier = FormatUtcTime(std::min(window.last_millis, millis));
+    if (window.first_millis > millis && later.empty()) later = FormatUtcTime(window.first_millis);
   }
   std::string text = "No time can be restored, because no backup was made while the archiver ran";
   if (!earlier.empty() && !later.empty()) {
@@ -64,7 +64,7 @@ Result<PastState> StateOfSeal(ObjectStore& store, const Timeline& timeline, std:
   PastState state{Cut::Of(seal.to()),
                   {at, at},
                   seal.to().dropped_spaces(),
-                  FormatArchiveTime(step.sealed_millis),
+                  FormatUtcTime(step.sealed_millis),
                   step.sealed_millis};
   for (const v1::SealedShard& mark : seal.shards()) {
     const auto asked = static_cast<std::int64_t>(mark.asked_millis());
@@ -76,7 +76,7 @@ Result<PastState> StateOfSeal(ObjectStore& store, const Timeline& timeline, std:
 
 Result<PastState> StateAtTime(ObjectStore& store, const Timeline& timeline, std::int64_t millis) {
   const std::vector<Timeline::Step>& seals = timeline.seals;
-  const std::string time = FormatArchiveTime(millis);
+  const std::string time = FormatUtcTime(millis);
   std::size_t after = seals.size();
   while (after > 0 && seals[after - 1].sealed_millis > millis) --after;
   if (after == 0) return OutsideWindows(timeline, time, millis);
@@ -107,8 +107,8 @@ Result<PastState> StateAtTime(ObjectStore& store, const Timeline& timeline, std:
     return FailedPrecondition(Reason::kClockSkew,
                               time + " cannot be restored exactly, because " + read.message() +
                                   ". The nearest valid times are " +
-                                  FormatArchiveTime(seals[span.first].sealed_millis) + " and " +
-                                  FormatArchiveTime(seals[span.last].sealed_millis));
+                                  FormatUtcTime(seals[span.first].sealed_millis) + " and " +
+                                  FormatUtcTime(seals[span.last].sealed_millis));
   }
   ETALON_RETURN_IF_ERROR(read);
   state.cut = cut->Finish(&state.stopped_millis);
@@ -142,7 +142,7 @@ Result<PastState> LatestState(ObjectStore& store, Runtime& runtime, const Timeli
   const std::vector<Timeline::Step>& seals = timeline.seals;
   std::size_t last = base->span.last;
   while (last + 1 < seals.size() && seals[last + 1].run == seals[last].run) ++last;
-  const std::string time = FormatArchiveTime(seals[last].sealed_millis);
+  const std::string time = FormatUtcTime(seals[last].sealed_millis);
   ETALON_ASSIGN_OR_RETURN(PastState state, StateOfSeal(store, timeline, last));
   const auto newer = std::find_if(backups.rbegin(), backups.rend(), [&](const ListedBackup& other) {
     const Manifest& manifest = *other.manifest;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "backup/archive/seal_chain.h"
-#include "backup/archive/windows.h"
+#include "common/zoned_time/zoned_time.h"
 
 namespace etalon::backup {
 
@@ -61,7 +61,7 @@ Status TimeCut::AddEntry(ShardUid shard, const v1::JournalEntry& entry) {
       date > bounds.latest_millis + kDateTolerance.count()) {
     return FailedPrecondition(
         Reason::kClockSkew,
-        "a shard's clocks were wrong: it dated a change near that time " + FormatArchiveTime(date));
+        "a shard's clocks were wrong: it dated a change near that time " + FormatUtcTime(date));
   }
   if (date > unix_millis_) StopBefore(shard, index);
   return OkStatus();

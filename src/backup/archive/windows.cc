@@ -1,7 +1,5 @@
 #include "backup/archive/windows.h"
 
-#include <absl/time/time.h>
-
 #include <set>
 #include <utility>
 
@@ -39,11 +37,6 @@ Result<std::vector<ArchiveSummary>> SummarizeArchives(ObjectStore& store, Runtim
     }
   }
   return summaries;
-}
-
-std::string FormatArchiveTime(std::int64_t unix_millis) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(unix_millis),
-                          absl::UTCTimeZone());
 }
 
 }  // namespace etalon::backup

@@ -51,7 +51,4 @@ Result<std::vector<ArchiveSummary>> SummarizeArchives(ObjectStore& store, Runtim
                                                       const std::vector<ListedBackup>& backups,
                                                       SegmentCheck check);
 
-// Such as "2027-01-02T08:14:00.000Z".
-std::string FormatArchiveTime(std::int64_t unix_millis);
-
 }  // namespace etalon::backup

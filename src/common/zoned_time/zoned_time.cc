@@ -139,4 +139,9 @@ Result<std::int64_t> ParseZonedTime(std::string_view text) {
   return millis;
 }
 
+std::string FormatUtcTime(std::int64_t unix_millis) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(unix_millis),
+                          absl::UTCTimeZone());
+}
+
 }  // namespace etalon

@@ -1,7 +1,8 @@
-// Parses a date and time with a zone, as people type them.
+// Dates and times with a zone, as people type and read them.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "common/status.h"
@@ -14,5 +15,8 @@ namespace etalon {
 // INVALID_ARGUMENT names the cause, such as a missing zone, an abbreviation like CST, or a date
 // that does not exist or precedes 1970. The message does not quote the text.
 Result<std::int64_t> ParseZonedTime(std::string_view text);
+
+// Such as "2027-01-02T08:14:00.000Z".
+std::string FormatUtcTime(std::int64_t unix_millis);
 
 }  // namespace etalon

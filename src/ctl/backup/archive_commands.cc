@@ -8,6 +8,7 @@
 
 #include "backup/archive/points.h"
 #include "backup/archive/windows.h"
+#include "common/zoned_time/zoned_time.h"
 #include "ctl/backup/listing.h"
 
 namespace etalon::ctl {
@@ -19,10 +20,9 @@ Result<nlohmann::json> ArchiveCommands::CreatePoint(const OpenedStorages& collec
   runtime_.EraseProgress();
   if (!created.ok()) return collection.login->Explain(created.status());
   nlohmann::json result = {{"point", name}, {"createdMillis", *created}};
-  PrintResult(
-      format_,
-      fmt::format("Created the restore point {} at {}.", name, backup::FormatArchiveTime(*created)),
-      result);
+  PrintResult(format_,
+              fmt::format("Created the restore point {} at {}.", name, FormatUtcTime(*created)),
+              result);
   return result;
 }
 

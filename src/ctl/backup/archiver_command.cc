@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "backup/archive/archiver.h"
-#include "backup/archive/windows.h"
 #include "backup/stores/open_store.h"
 #include "common/text/utf8.h"
+#include "common/zoned_time/zoned_time.h"
 #include "ctl/backup/archiver_log.h"
 #include "ctl/backup/runtime.h"
 #include "ctl/backup/storages.h"
@@ -47,7 +47,7 @@ class ArchiverRuntime final : public BackupRuntime {
   void Print(const std::optional<std::string>& line) const {
     constexpr std::size_t kMaxBytes = 2000;
     if (!line) return;
-    std::fprintf(stderr, "%s %s\n", backup::FormatArchiveTime(UnixMillis()).c_str(),
+    std::fprintf(stderr, "%s %s\n", FormatUtcTime(UnixMillis()).c_str(),
                  text::Printable(*line, kMaxBytes).c_str());
   }
 

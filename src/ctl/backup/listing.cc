@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/text/utf8.h"
+#include "common/zoned_time/zoned_time.h"
 
 namespace etalon::ctl {
 namespace {
@@ -135,13 +136,13 @@ std::string ArchivesText(const std::vector<backup::ArchiveSummary>& archives) {
     const Cell id = ToHex(archive.collection.value());
     const Cell name = UntrustedCell(archive.collection_name);
     for (const backup::RecoveryWindow& window : archive.windows) {
-      windows.Row({id, name, backup::FormatArchiveTime(window.first_millis),
-                   backup::FormatArchiveTime(window.last_millis), window.base});
+      windows.Row({id, name, FormatUtcTime(window.first_millis), FormatUtcTime(window.last_millis),
+                   window.base});
     }
     if (archive.windows.empty()) windows.Row({id, name, None(), None(), None()});
     for (const backup::ListedPoint& point : archive.points) {
-      points.Row({id, name, UntrustedCell(point.name),
-                  backup::FormatArchiveTime(point.created_millis), YesNo(point.restorable)});
+      points.Row({id, name, UntrustedCell(point.name), FormatUtcTime(point.created_millis),
+                  YesNo(point.restorable)});
     }
   }
   const bool has_points =

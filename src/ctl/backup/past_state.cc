@@ -29,8 +29,8 @@ Result<std::string> DescribeWindows(backup::ObjectStore& store, backup::Runtime&
   std::vector<std::string> spans;
   for (const backup::ArchiveSummary& archive : archives) {
     for (const backup::RecoveryWindow& window : archive.windows) {
-      spans.push_back(fmt::format("from {} to {}", backup::FormatArchiveTime(window.first_millis),
-                                  backup::FormatArchiveTime(window.last_millis)));
+      spans.push_back(fmt::format("from {} to {}", FormatUtcTime(window.first_millis),
+                                  FormatUtcTime(window.last_millis)));
     }
   }
   if (spans.empty()) return std::string();
@@ -72,7 +72,7 @@ void DescribeState(const backup::ReplayPlan* replay, std::string* text, nlohmann
     const bool behind = std::ranges::find(replay->behind, shard) != replay->behind.end();
     *text += fmt::format("\n  {} {}reached {}", text::Printable(shard, kMaxQuotedBytes),
                          behind ? "was behind, and " : "",
-                         millis == 0 ? "an unknown time" : backup::FormatArchiveTime(millis));
+                         millis == 0 ? "an unknown time" : FormatUtcTime(millis));
   }
 }
 

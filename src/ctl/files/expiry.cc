@@ -4,6 +4,7 @@
 #include <absl/time/time.h>
 
 #include "common/text/utf8.h"
+#include "common/zoned_time/zoned_time.h"
 
 namespace etalon::ctl {
 
@@ -56,9 +57,7 @@ Result<std::uint64_t> ParseExpiry(const std::string& input) {
 
 std::string ExpiryText(std::uint64_t millis) {
   if (millis == kNeverExpires) return "never";
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
-                          absl::FromUnixMillis(static_cast<std::int64_t>(millis)),
-                          absl::UTCTimeZone());
+  return FormatUtcTime(static_cast<std::int64_t>(millis));
 }
 
 }  // namespace etalon::ctl

@@ -11,12 +11,11 @@
 #include "backup/format/archive_files.h"
 #include "backup/format/replay_plan.h"
 #include "backup/rebuild/restore_state.h"
+#include "common/zoned_time/zoned_time.h"
 #include "engine/store/keys.h"
 
 namespace etalon::sim {
 namespace {
-
-using backup::FormatArchiveTime;
 
 backup::RecoveryTarget TargetAt(std::int64_t millis) {
   return {.kind = backup::RecoveryTarget::Kind::kTime, .unix_millis = millis};
@@ -57,7 +56,7 @@ ArchiveAudit::ArchiveAudit(Cluster& cluster, ArchivePrograms& programs, const Pa
 RestoredState ArchiveAudit::ExpectationAt(std::int64_t millis) const {
   const auto seal = complete_millis_.find(millis);
   const std::int64_t complete = seal == complete_millis_.end() ? millis : seal->second;
-  return {FormatArchiveTime(millis),
+  return {FormatUtcTime(millis),
           {},
           WorldTimeOf(complete) - excuses_.skew,
           WorldTimeOf(millis) + excuses_.skew};
@@ -130,7 +129,7 @@ Status ArchiveAudit::CheckTimes(int count) {
   }
   if (summary_.damaged_files > 0) return OkStatus();
   const Status future = Find(TargetAt(runtime_.UnixMillis())).status();
-  const std::string nearest = FormatArchiveTime(summary_.windows.back().last_millis);
+  const std::string nearest = FormatUtcTime(summary_.windows.back().last_millis);
   return Verdict(future.message().find(nearest) == std::string::npos
                      ? "a time after the last seal is not referred to " + nearest + ": " +
                            future.ToString()
