@@ -13,6 +13,7 @@
 #include "backup/format/index.h"
 #include "backup/format/layout.h"
 #include "backup/format/replay_plan.h"
+#include "backup/repository/catalog.h"
 #include "backup/repository/damage.h"
 #include "backup/repository/holds.h"
 #include "backup/repository/stored_files.h"
@@ -25,16 +26,6 @@ namespace {
 constexpr char kRebuiltDirectory[] = "rebuilt";
 // No deletion of real backups waits for this claim, so it need not expire soon.
 constexpr std::chrono::milliseconds kRebuildDeadline = std::chrono::hours(30 * 24);
-
-Result<std::vector<CollectionId>> ListCollectionDirectories(ObjectStore& store) {
-  ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(""));
-  std::vector<CollectionId> ids;
-  for (const ObjectInfo& object : objects) {
-    const CollectionId id(FromHex(object.name));
-    if (object.is_directory && ToHex(id.value()) == object.name) ids.push_back(id);
-  }
-  return ids;
-}
 
 // Divides all records, which arrive in key order, into runs of `width` buckets and their files.
 class RunPacker {
@@ -135,7 +126,7 @@ RebuiltBackups::RebuiltBackups(ObjectStore& work, Runtime& runtime, CollectionId
 
 Result<std::vector<CollectionId>> RebuiltBackups::List(ObjectStore& work) {
   SubdirectoryStore root(work, kRebuiltDirectory);
-  return ListCollectionDirectories(root);
+  return ListCollectionIds(root);
 }
 
 Result<Manifest> RebuiltBackups::Write(ObjectStore& source, const Manifest& state,
@@ -164,7 +155,7 @@ Result<Manifest> RebuiltBackups::Write(ObjectStore& source, const Manifest& stat
 
 Result<bool> RebuiltBackups::InUse() {
   ETALON_ASSIGN_OR_RETURN(std::vector<Tag> tags, ListTags(root_, Layout(destination_)));
-  ETALON_ASSIGN_OR_RETURN(const auto collections, ListCollectionDirectories(location_));
+  ETALON_ASSIGN_OR_RETURN(const auto collections, ListCollectionIds(location_));
   for (const CollectionId collection : collections) {
     ETALON_ASSIGN_OR_RETURN(const auto of_restores, ListTags(location_, Layout(collection)));
     tags.insert(tags.end(), of_restores.begin(), of_restores.end());
@@ -175,7 +166,7 @@ Result<bool> RebuiltBackups::InUse() {
 
 // Claims and manifests go first, so that no other run takes the missing files for damage.
 Status RebuiltBackups::Delete() {
-  ETALON_ASSIGN_OR_RETURN(const auto collections, ListCollectionDirectories(location_));
+  ETALON_ASSIGN_OR_RETURN(const auto collections, ListCollectionIds(location_));
   for (const CollectionId collection : collections) {
     const Layout layout(collection);
     for (const std::string& directory : {layout.Claims(), layout.Manifests(), layout.Tags()}) {
@@ -191,7 +182,7 @@ Status RebuiltBackups::DeleteData() {
     ETALON_RETURN_IF_ERROR(runtime_.Interrupted());
     return location_.Delete(paths);
   };
-  ETALON_ASSIGN_OR_RETURN(const auto collections, ListCollectionDirectories(location_));
+  ETALON_ASSIGN_OR_RETURN(const auto collections, ListCollectionIds(location_));
   for (const CollectionId collection : collections) {
     for (const Layout& layout : {Layout(collection), Layout(collection).DamageMarks()}) {
       ETALON_ASSIGN_OR_RETURN(const StoredFiles files, StoredFiles::ListAll(location_, layout));

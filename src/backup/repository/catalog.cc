@@ -85,15 +85,23 @@ Result<std::vector<ListedBackup>> ListCollection(ObjectStore& store, CollectionI
   return backups;
 }
 
-Result<std::vector<ListedBackup>> ListBackups(ObjectStore& store, const std::string& source) {
+Result<std::vector<CollectionId>> ListCollectionIds(ObjectStore& store) {
   ETALON_ASSIGN_OR_RETURN(const auto objects, store.List(""));
-  std::vector<ListedBackup> all;
-  const bool by_id = std::ranges::find(objects, source, &ObjectInfo::name) != objects.end() &&
-                     ToHex(FromHex(source)) == source;
+  std::vector<CollectionId> ids;
   for (const ObjectInfo& object : objects) {
-    const CollectionId collection(FromHex(object.name));
-    if (!object.is_directory || ToHex(collection.value()) != object.name) continue;
-    if (by_id && object.name != source) continue;
+    const CollectionId id(FromHex(object.name));
+    if (object.is_directory && ToHex(id.value()) == object.name) ids.push_back(id);
+  }
+  return ids;
+}
+
+Result<std::vector<ListedBackup>> ListBackups(ObjectStore& store, const std::string& source) {
+  ETALON_ASSIGN_OR_RETURN(const std::vector<CollectionId> collections, ListCollectionIds(store));
+  std::vector<ListedBackup> all;
+  const auto is_source = [&source](CollectionId id) { return ToHex(id.value()) == source; };
+  const bool by_id = std::ranges::any_of(collections, is_source);
+  for (const CollectionId collection : collections) {
+    if (by_id && !is_source(collection)) continue;
     ETALON_ASSIGN_OR_RETURN(std::vector<ListedBackup> backups, ListCollection(store, collection));
     const bool named = std::ranges::any_of(backups, [&source](const ListedBackup& backup) {
       return backup.manifest.ok() && backup.manifest->collection_name == source;

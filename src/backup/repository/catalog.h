@@ -52,6 +52,8 @@ struct Selector {
   std::optional<RecoveryTarget> target = {};  // Only FindState (archive/find_state.h) uses it.
 };
 
+// The collections that have a directory in the location.
+Result<std::vector<CollectionId>> ListCollectionIds(ObjectStore& store);
 // Returns the backups of one collection, in the order of their IDs.
 Result<std::vector<ListedBackup>> ListCollection(ObjectStore& store, CollectionId collection);
 // The same for each collection that `source` allows, as in Selector. FAILED_PRECONDITION if all of
