@@ -35,10 +35,6 @@ Duration DoubledPause(Duration first, Duration longest, std::uint32_t attempt) {
   return std::min(longest, first * (1 << std::min(attempt, 10U)));
 }
 
-bool RunExists(const CtlRun& run) {
-  return run.state == CtlRun::kRunning || run.state == CtlRun::kEnded;
-}
-
 void FollowEnd(const CtlRun& run, SteadyTime now, RunEnd* end) {
   if (run.state == CtlRun::kNone) *end = {};
   if (run.state != CtlRun::kEnded) return;
@@ -160,7 +156,7 @@ class ArchivePlanner {
       state_.base_failure.clear();
       const bool recorded =
           run.state != CtlRun::kEnded || IsDue(state_.base_end.first_seen + kKeepEndedBase);
-      if (RunExists(run) && recorded) plan_.steps.Do(StopBase{});
+      if (run.exists() && recorded) plan_.steps.Do(StopBase{});
       return;
     }
     if (backup_.suspend || !HasCredentials()) return;
@@ -263,8 +259,8 @@ ArchivePlan PlanArchive(const CollectionSpec& spec, const Observed& seen, const 
   ArchivePlan plan;
   const Condition* last = seen.last.Find(kArchivingType);
   if (!spec.backup || !spec.backup->continuous) {
-    if (RunExists(seen.archiver)) plan.steps.Do(StopArchiver{});
-    if (RunExists(seen.base_run)) plan.steps.Do(StopBase{});
+    if (seen.archiver.exists()) plan.steps.Do(StopArchiver{});
+    if (seen.base_run.exists()) plan.steps.Do(StopBase{});
   } else if (view.topology() != nullptr && view.topology()->complete()) {
     return ArchivePlanner(spec, seen, now).Run(view);
   } else if (!seen.topologies.known() && last != nullptr) {

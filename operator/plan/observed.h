@@ -160,6 +160,8 @@ struct CtlRun {
   int exit_code = 0;          // kEnded: -1 if it was killed, or if the code is unknown.
   // kEnded: the cause of a failure. kRunning: what keeps it from starting, if anything does.
   std::string message = {};
+
+  bool exists() const { return state == kRunning || state == kEnded; }
 };
 
 // What the last RecordVolumeSize has recorded.

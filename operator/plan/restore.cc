@@ -150,8 +150,7 @@ class RestorePlanner {
     plan_.unrecorded = plan_.restored && !seen_.recorded_restore;
     // The record is missing after an adoption, and the backup's functions depend on it.
     if (plan_.unrecorded && topology != nullptr) plan_.actions.emplace_back(RecordRestore{});
-    const CtlRun::State run = seen_.restore_run.state;
-    if ((run == CtlRun::kRunning || run == CtlRun::kEnded) &&
+    if (seen_.restore_run.exists() &&
         (!plan_.unfinished || !spec_.restore_from || !spec_.restore_from->location)) {
       plan_.actions.emplace_back(StopRestore{});
     }
