@@ -46,18 +46,16 @@ void SegmentChecker::SetMark(const SegmentFile& file, bool damaged) {
 Result<std::vector<Status>> SegmentChecker::Check(const std::vector<SegmentFile>& files) {
   std::vector<Status> faults;
   std::vector<SegmentFile> present;
-  std::vector<ObjectInfo> objects;
   for (const SegmentFile& file : files) {
     ETALON_RETURN_IF_ERROR(ListDirectoryOf(file));
     if (Status size = CheckSize(file); !size.ok()) {
       faults.push_back(std::move(size));
     } else if (check_ == SegmentCheck::kContents) {
       present.push_back(file);
-      objects.push_back({file.path, file.info.stored_bytes()});
     }
   }
   if (present.empty()) return faults;
-  const std::unique_ptr<Downloads> downloads = store_.StartDownloads(std::move(objects));
+  const std::unique_ptr<Downloads> downloads = DownloadSegments(store_, present);
   for (const SegmentFile& file : present) {
     const Result<std::string> stored = downloads->Next();
     Status read =

@@ -155,15 +155,22 @@ Status DecodeSegment(const SegmentFile& file, const Result<std::string>& stored,
   return OkStatus();
 }
 
-Status ReadSegments(ObjectStore& store, const std::vector<SegmentFile>& files,
-                    const EntryVisitor& visit) {
-  if (files.empty()) return OkStatus();
+std::unique_ptr<Downloads> DownloadSegments(ObjectStore& store,
+                                            const std::vector<SegmentFile>& files) {
   std::vector<ObjectInfo> objects;
   objects.reserve(files.size());
   for (const SegmentFile& file : files) objects.push_back({file.path, file.info.stored_bytes()});
-  const auto downloads = store.StartDownloads(std::move(objects));
+  return store.StartDownloads(std::move(objects));
+}
+
+Status ReadSegments(ObjectStore& store, const std::vector<SegmentFile>& files,
+                    const EntryVisitor& visit,
+                    const std::function<Status(const SegmentFile&)>& on_read) {
+  if (files.empty()) return OkStatus();
+  const std::unique_ptr<Downloads> downloads = DownloadSegments(store, files);
   for (const SegmentFile& file : files) {
     ETALON_RETURN_IF_ERROR(DecodeSegment(file, downloads->Next(), visit));
+    if (on_read) ETALON_RETURN_IF_ERROR(on_read(file));
   }
   return OkStatus();
 }

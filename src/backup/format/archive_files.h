@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -79,8 +80,12 @@ Result<std::string> EncodeSegment(const v1::Segment& segment, v1::SegmentInfo* i
 // Visits the entries in order, once the checksum has matched.
 Status DecodeSegment(const SegmentFile& file, const Result<std::string>& stored,
                      const EntryVisitor& visit);
-// Downloads and decodes the segments in order, until one of them or `visit` fails.
+std::unique_ptr<Downloads> DownloadSegments(ObjectStore& store,
+                                            const std::vector<SegmentFile>& files);
+// Downloads and decodes the segments in order, until one of them or a callback fails. `on_read` is
+// called after each segment.
 Status ReadSegments(ObjectStore& store, const std::vector<SegmentFile>& files,
-                    const EntryVisitor& visit);
+                    const EntryVisitor& visit,
+                    const std::function<Status(const SegmentFile&)>& on_read = {});
 
 }  // namespace etalon::backup

@@ -174,7 +174,6 @@ Result<std::unique_ptr<Replay>> Replay::Load(ObjectStore& store, Runtime& runtim
                                              const OverlayLimits& limits) {
   const ReplayPlan& plan = *manifest.replay;
   std::unique_ptr<Replay> replay(new Replay(manifest, places, keep_alive, limits));
-  if (plan.segments.empty()) return replay;
   ChangeApplier applier(manifest, places, replay->overlay_);
   Progress progress;
   const EntryVisitor apply = [&](ShardUid shard, const v1::JournalEntry& entry) {
@@ -185,21 +184,16 @@ Result<std::unique_ptr<Replay>> Replay::Load(ObjectStore& store, Runtime& runtim
     }
     return OkStatus();
   };
-  std::vector<ObjectInfo> objects;
   std::uint64_t total_bytes = 0;
-  for (const SegmentFile& file : plan.segments) {
-    objects.push_back({file.path, file.info.stored_bytes()});
-    total_bytes += file.info.bytes();
-  }
-  const auto downloads = store.StartDownloads(std::move(objects));
-  for (const SegmentFile& file : plan.segments) {
-    ETALON_RETURN_IF_ERROR(keep_alive());
-    ETALON_RETURN_IF_ERROR(WithEarlierTimes(DecodeSegment(file, downloads->Next(), apply)));
+  for (const SegmentFile& file : plan.segments) total_bytes += file.info.bytes();
+  const auto report = [&](const SegmentFile& file) {
     progress.bytes += file.info.bytes();
     progress.fraction = static_cast<double>(progress.bytes) /
                         static_cast<double>(std::max<std::uint64_t>(total_bytes, 1));
     runtime.OnProgress(progress);
-  }
+    return keep_alive();
+  };
+  ETALON_RETURN_IF_ERROR(WithEarlierTimes(ReadSegments(store, plan.segments, apply, report)));
   return replay;
 }
 
