@@ -281,6 +281,7 @@ Status Collection::WriteManifest() const {
                         spec_.ttl_seconds);
   }
   if (spec_.secure) text += kSecuritySpec;
+  if (spec_.changes) text += "  changes: {}\n";
   if (spec_.awaits_restore) text += "  restoreFrom: {}\n";
   if (spec_.counters || !spec_.app_module.empty())
     text += "  functionsConfigMapRef: {name: modules}\n";

@@ -30,6 +30,7 @@ struct SystemSpec {
   bool secure = false;          // Etalon has spec.security, and the load logs in with a password.
   bool counters = false;        // The system serves kIncrementFunction.
   bool awaits_restore = false;  // Etalon starts with an empty spec.restoreFrom.
+  bool changes = false;         // Etalon has the change feed.
   bool use_client = false;      // Loads that default to the Pipe go through the client too.
   int base_port = 0;  // Etalon and VShard listen on ports from this one on. 0 means their own.
   std::string app_module = {};  // If not empty, Etalon serves this Lua source as the module "app".

@@ -43,6 +43,7 @@ QUESTIONS = {
     "operations": Question(lambda runner: runner.scenario("pages", "queue", "deletes", "expiry")),
     "failover": Question(Runner.failover, rounds=5, dev_targets=("programs", "failover")),
     "backup": Question(lambda runner: runner.scenario("backup", "backup-buckets")),
+    "archive": Question(lambda runner: runner.scenario("archive"), rounds=3),
     "large": Question(lambda runner: runner.scenario("large")),
     "buckets": Question(lambda runner: runner.scenario("buckets")),
     "shards": Question(Runner.shards, dev_targets=("shards_bench",)),

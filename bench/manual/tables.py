@@ -266,6 +266,21 @@ def backup(result: Result) -> Rows:
         yield fill(result, f"{run}/etalon", row + " |")
 
 
+def archive(result: Result) -> Rows:
+    yield "measure | result"
+    for row in (
+        "share uploaded after 1% of the records changed at random | {archivedPercent}%",
+        "puts of 100 B beside the archiver | {smallPutsPerSecond}/s",
+        "time for a restore point right after them | {smallCatchUpSeconds} s",
+        "puts of 1 KiB beside the archiver | {largePutsPerSecond}/s",
+        "time for a restore point right after them | {largeCatchUpSeconds} s",
+        "peak resident memory of the archiver | {archiverPeakBytes:MiB} MiB",
+        "restore of the backup alone | {restoreMebibytesPerSecond} MiB/s",
+        "restore with {changes} changes of 1 KiB | {pointRestoreRatio} times as long",
+    ):
+        yield fill(result, "archive/etalon", row)
+
+
 def large(result: Result) -> Rows:
     yield fill(result, "large/etalon", "{storeBytes:GB} GB in {memoryLimitBytes:MiB} MiB | result | write rate kept | idle CPU")
     for row in (
@@ -313,6 +328,7 @@ BY_QUESTION: dict[str, Callable[[Result], Rows]] = {
     "operations": operations,
     "failover": failover,
     "backup": backup,
+    "archive": archive,
     "large": large,
     "buckets": buckets,
     "shards": shards,

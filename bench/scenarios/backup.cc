@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -57,7 +58,8 @@ class BackupRun {
     if (plan_.Has("incremental")) ETALON_RETURN_IF_ERROR(ChangeBuckets());
     if (plan_.Has("inserts")) ETALON_RETURN_IF_ERROR(InsertRecords());
     if (plan_.Has("changes")) ETALON_RETURN_IF_ERROR(ChangeRecords());
-    return plan_.Has("writers") ? BackupUnderWriters() : OkStatus();
+    if (plan_.Has("writers")) ETALON_RETURN_IF_ERROR(BackupUnderWriters());
+    return plan_.Has("archive") ? Archive() : OkStatus();
   }
 
   // Every timed step starts with its input on the disk, as when the data exceeds the memory.
@@ -82,10 +84,12 @@ class BackupRun {
 
   // Returns the command's result file.
   Result<Json> Etalonctl(const std::string& bin_dir, const Collection& collection,
-                         std::vector<std::string> words) {
+                         std::vector<std::string> words,
+                         const std::vector<std::string>& after_location = {}) {
     const std::string file = scratch_.DirOf("result.json");
     words.insert(words.begin(), {bin_dir + "/etalonctl", "--data", collection.dir()});
     words.insert(words.end(), location_->arguments().begin(), location_->arguments().end());
+    words.insert(words.end(), after_location.begin(), after_location.end());
     words.insert(words.end(), {"--result-file", file});
     ETALON_RETURN_IF_ERROR(scratch_.Run("etalonctl", std::move(words), kLongestStep));
     ETALON_ASSIGN_OR_RETURN(const std::string text, controller::ReadFile(file));
@@ -146,7 +150,8 @@ class BackupRun {
     return OkStatus();
   }
 
-  Result<std::unique_ptr<Collection>> Restore(const std::string& name) {
+  Result<std::unique_ptr<Collection>> Restore(const std::string& name,
+                                              std::vector<std::string> command = {"restore"}) {
     Settle();
     SystemSpec spec = source_.spec();
     spec.shards = plan_.to;
@@ -155,7 +160,7 @@ class BackupRun {
     ETALON_ASSIGN_OR_RETURN(auto target, Collection::Start(bin_dir_, spec));
     const IdleMeter idle;
     const auto begin = std::chrono::steady_clock::now();
-    ETALON_RETURN_IF_ERROR(Etalonctl(bin_dir_, *target, {"restore"}).status());
+    ETALON_RETURN_IF_ERROR(Etalonctl(bin_dir_, *target, std::move(command)).status());
     ETALON_RETURN_IF_ERROR(AwaitPeer("the restored collection is ready", kLongestStep,
                                      [&target] { return IsReady(target->dir()); }));
     out_[name + "MebibytesPerSecond"] = RateSince(begin);
@@ -235,6 +240,70 @@ class BackupRun {
     return OkStatus();
   }
 
+  // Returns the seconds until all earlier writes can be restored.
+  Result<double> CreatePoint(const std::string& name) {
+    const auto begin = std::chrono::steady_clock::now();
+    ETALON_RETURN_IF_ERROR(
+        Etalonctl(bin_dir_, source_, {"backup", "point", "--wait=600"}, {name}).status());
+    return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
+  }
+
+  std::uint64_t LocationBytes() const {
+    std::uint64_t bytes = 0;
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(location_->dir())) {
+      std::error_code vanished;  // The archiver renames its files.
+      const std::uint64_t size = entry.file_size(vanished);
+      if (!vanished) bytes += size;
+    }
+    return bytes;
+  }
+
+  // Writes as fast as the collection allows, and then waits for the archive.
+  Status PutBesideArchiver(const WorkloadOptions& puts, DriverOptions driver,
+                           const std::string& name) {
+    driver.outstanding = 512;
+    driver.warm_up = Duration::zero();
+    out_[name + "PutsPerSecond"] = NoteFailures(Drive(Workload(puts), driver, [] {})).rate();
+    ETALON_ASSIGN_OR_RETURN(out_[name + "CatchUpSeconds"], CreatePoint(name));
+    return OkStatus();
+  }
+
+  Status Archive() {
+    ResetLocation();
+    PeerProcesses archiver;
+    ETALON_RETURN_IF_ERROR(
+        archiver.Start("archiver", {bin_dir_ + "/etalonctl", "--data", source_.dir(), "backup",
+                                    "archive", "--interval=1", location_->arguments().front()}));
+    ETALON_RETURN_IF_ERROR(AwaitPeer("the archive's first window", kLongestStep, [&archiver] {
+      return archiver.LastWords("archiver").find("window") != std::string::npos;
+    }));
+    ETALON_RETURN_IF_ERROR(UnlimitedBackup(bin_dir_, "base"));
+    ETALON_RETURN_IF_ERROR(AwaitPeer(
+        "the base", kLongestStep, [this] { return CreatePoint("base").ok(); },
+        std::chrono::seconds(1)));
+    const std::uint64_t before = LocationBytes();
+    const std::uint64_t records = Workload(data_).records();
+    Overwrite(records / 100);
+    ETALON_RETURN_IF_ERROR(CreatePoint("few").status());
+    out_["archivedPercent"] =
+        100 * static_cast<double>(LocationBytes() - before) / static_cast<double>(plan_.data_bytes);
+
+    DriverOptions driver = driver_;
+    out_["changes"] = driver.count = records * 1024 / 1000;
+    ETALON_RETURN_IF_ERROR(PutBesideArchiver(data_, driver, "large"));
+    ETALON_RETURN_IF_ERROR(Restore("pointRestore", {"restore", "--point=large"}).status());
+    out_["pointRestoreRatio"] = out_.at("restoreMebibytesPerSecond").get<double>() /
+                                out_.at("pointRestoreMebibytesPerSecond").get<double>();
+
+    WorkloadOptions small = data_;
+    small.value_bytes = 100;
+    driver.count = 0;
+    driver.duration = plan_.duration;
+    ETALON_RETURN_IF_ERROR(PutBesideArchiver(small, driver, "small"));
+    out_["archiverPeakBytes"] = PeakResidentBytes(archiver.pids().at("archiver"));
+    return OkStatus();
+  }
+
   Measured NoteFailures(Measured measured) {
     for (const auto& [why, times] : measured.errors) out_["violations"]["writes: " + why] = times;
     return measured;
@@ -259,7 +328,9 @@ Result<Json> MeasureBackup(const BackupPlan& plan, const SystemSpec& spec,
     return InvalidArgument(
         "the step baseline needs --baseline, with a directory that has etalonctl");
   }
-  ETALON_ASSIGN_OR_RETURN(const auto source, Collection::Start(bin_dir, spec));
+  SystemSpec system = spec;
+  system.changes = plan.Has("archive");
+  ETALON_ASSIGN_OR_RETURN(const auto source, Collection::Start(bin_dir, system));
   return BackupRun(plan, *source, std::filesystem::absolute(bin_dir), baseline_bin_dir).Go();
 }
 

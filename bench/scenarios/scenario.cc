@@ -190,9 +190,10 @@ BackupPlan ReadBackup(YamlReader& reader) {
                  .duration = Seconds(reader.Real("seconds", 10, 0.1, 86400))};
   const std::vector<std::string> usual = {"tar", "restore", "verify", "incremental", "writers"};
   std::vector<std::string> known = usual;
-  known.insert(known.end(), {"inserts", "changes", "s3", "s3-verify", "baseline"});
+  known.insert(known.end(), {"inserts", "changes", "s3", "s3-verify", "baseline", "archive"});
   out.steps = ReadSteps(reader, known, usual);
   if (out.Has("verify") && !out.Has("restore")) reader.Error("steps", "verify needs restore");
+  if (out.Has("archive") && !out.Has("restore")) reader.Error("steps", "archive needs restore");
   if (out.Has("s3-verify") && !(out.Has("s3") && out.Has("restore"))) {
     reader.Error("steps", "s3-verify needs s3 and restore");
   }
