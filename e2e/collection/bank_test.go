@@ -2,6 +2,7 @@ package collection
 
 import (
 	"crypto/rand"
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -23,6 +24,7 @@ const (
 type bank struct {
 	acknowledged [bankCustomers]atomic.Int64
 	stopping     atomic.Bool
+	clocksJump   atomic.Bool // The request IDs of the transfers in flight may then expire.
 	tellers      sync.WaitGroup
 }
 
@@ -44,10 +46,12 @@ func (o *orders) copySecret(secret string) string {
 	return directory
 }
 
-func (o *orders) connectAsAdmin() *etalon.Client {
+func (o *orders) connectAsAdmin() *etalon.Client { return o.connectAs("admin") }
+
+func (o *orders) connectAs(user string) *etalon.Client {
 	o.t.Helper()
 	client, err := etalon.Connect([]string{o.field("service/orders", ".spec.clusterIP") + ":7100"},
-		etalon.WithSecret(o.copySecret("orders-user-admin")), etalon.WithDefaultTimeout(time.Minute))
+		etalon.WithSecret(o.copySecret("orders-user-"+user)), etalon.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		o.t.Fatal(err)
 	}
@@ -81,7 +85,13 @@ func (o *orders) openBank() *bank {
 			for c := teller; !b.stopping.Load() && o.ctx.Err() == nil; c = (c + bankTellers) % bankCustomers {
 				done := b.acknowledged[c].Load()
 				unchanged := []etalon.Condition{etalon.Equals("accounts", "savings", number(savingsAfter(done)))}
-				if err := client.Txn(o.ctx, bankCustomer(c), unchanged, transferTo(done+1)); err != nil {
+				err := client.Txn(o.ctx, bankCustomer(c), unchanged, transferTo(done+1))
+				for errors.Is(err, etalon.ErrOutcomeUnknown) && b.clocksJump.Load() {
+					if err = client.Txn(o.ctx, bankCustomer(c), unchanged, transferTo(done+1)); errors.Is(err, etalon.ErrConditionFailed) {
+						err = nil // The earlier attempt was applied.
+					}
+				}
+				if err != nil {
 					o.t.T.Errorf("transfer %d of customer %d: %v", done+1, c, err)
 					return
 				}

@@ -34,12 +34,6 @@ func (p *pool) smallVolumes(expandable bool, autoGrow string) string {
 		"diskReserve": "16Mi", "autoGrow": %s,`, class, autoGrow)
 }
 
-// volumeOf returns the directory of a storage's volume on this machine.
-func (p *pool) volumeOf(pod string) string {
-	p.t.Helper()
-	return p.field("pv/"+p.field("pvc/data-"+pod, ".spec.volumeName"), ".spec.local.path")
-}
-
 func (p *pool) usage(volume string) (used, capacity int64) {
 	p.t.Helper()
 	var stat syscall.Statfs_t

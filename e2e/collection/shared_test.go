@@ -22,6 +22,12 @@ func (o *orders) field(object, path string) string {
 	return o.kubectl("get", object, "--ignore-not-found", "-o", "jsonpath={"+path+"}")
 }
 
+// volumeOf returns the directory of a storage's volume on this machine.
+func (o *orders) volumeOf(pod string) string {
+	o.t.Helper()
+	return o.field("pv/"+o.field("pvc/data-"+pod, ".spec.volumeName"), ".spec.local.path")
+}
+
 func (o *orders) deleteCollection() {
 	o.t.Helper()
 	o.kubectl("delete", "shcol", "orders", "--timeout=2m")
