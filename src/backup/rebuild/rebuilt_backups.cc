@@ -97,20 +97,24 @@ Manifest DescribeRebuilt(const Manifest& state, Runtime& runtime) {
           .request = state.replay->description};
 }
 
-Result<Manifest> CopyState(BackupReader& reader, bool skip_damaged, BackupUse& lease,
-                           BackupWriter& writer, Manifest manifest) {
-  const PlaceSet all = PlaceSet::All();
-  ETALON_ASSIGN_OR_RETURN(const SizeBounds size, reader.SizeOf(all));
+// BackupReader::SizeOf has a closer bound, but reads all changes once more.
+std::uint64_t MostBytesOf(const Manifest& state) {
+  std::uint64_t bytes = state.bytes;
+  for (const SegmentFile& file : state.replay->segments) bytes += file.info.bytes();
+  return bytes;
+}
+
+Result<Manifest> CopyState(BackupReader& reader, std::uint64_t bytes, bool skip_damaged,
+                           BackupUse& lease, BackupWriter& writer, Manifest manifest) {
   // Repeated attempts share their files, so that they take the space of only one.
   ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/true));
   Index index(manifest.bucket_count);
-  RunPacker packer(writer, index,
-                   RunWidth(manifest.bucket_count, size.most, CreateOptions().min_runs));
+  RunPacker packer(writer, index, RunWidth(manifest.bucket_count, bytes, CreateOptions().min_runs));
   const auto add = [&](const std::string& payload) {
     lease.Renew();
     return packer.Add(payload);
   };
-  ETALON_ASSIGN_OR_RETURN(const Gaps gaps, reader.Read(all, skip_damaged, add));
+  ETALON_ASSIGN_OR_RETURN(const Gaps gaps, reader.Read(PlaceSet::All(), skip_damaged, add));
   ETALON_RETURN_IF_ERROR(packer.Finish());
   manifest.gaps.incomplete.assign(gaps.damaged.begin(), gaps.damaged.end());
   return writer.Commit(std::move(manifest), index);
@@ -148,7 +152,8 @@ Result<Manifest> RebuiltBackups::Write(ObjectStore& source, const Manifest& stat
   }
   BackupWriter writer(location_, runtime_, manifest.collection, manifest.id,
                       manifest.started_millis + kRebuildDeadline.count());
-  Result<Manifest> written = CopyState(reader, skip_damaged, lease, writer, std::move(manifest));
+  Result<Manifest> written =
+      CopyState(reader, MostBytesOf(state), skip_damaged, lease, writer, std::move(manifest));
   if (!written.ok()) writer.Abandon(written.status());
   return written;
 }
