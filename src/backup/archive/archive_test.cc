@@ -125,8 +125,8 @@ class ArchiveTest : public ::testing::Test {
     const Result<Manifest> state = Find(selector);
     if (!state.ok()) return {state.status().message()};
     std::vector<std::string> keys;
-    const Status read =
-        ReadSegments(admin_, state->replay->segments, [&](ShardUid shard, v1::JournalEntry& entry) {
+    const Status read = ReadSegments(
+        admin_, runtime_, state->replay->segments, [&](ShardUid shard, v1::JournalEntry& entry) {
           if (!entry.has_marker() && state->replay->Includes(shard, entry.history().last_index())) {
             keys.push_back(entry.events(0).changes(0).key());
           }

@@ -74,7 +74,8 @@ Result<PastState> StateOfSeal(ObjectStore& store, const Timeline& timeline, std:
   return state;
 }
 
-Result<PastState> StateAtTime(ObjectStore& store, const Timeline& timeline, std::int64_t millis) {
+Result<PastState> StateAtTime(ObjectStore& store, Runtime& runtime, const Timeline& timeline,
+                              std::int64_t millis) {
   const std::vector<Timeline::Step>& seals = timeline.seals;
   const std::string time = FormatUtcTime(millis);
   std::size_t after = seals.size();
@@ -101,7 +102,7 @@ Result<PastState> StateAtTime(ObjectStore& store, const Timeline& timeline, std:
     return OkStatus();
   }));
   const Status read = ReadSegments(
-      store, segments,
+      store, runtime, segments,
       [&cut](ShardUid shard, v1::JournalEntry& entry) { return cut->AddEntry(shard, entry); });
   if (read.reason() == Reason::kClockSkew) {
     return FailedPrecondition(Reason::kClockSkew,
@@ -250,7 +251,7 @@ Result<PastState> StateOf(ObjectStore& store, Runtime& runtime, const Timeline& 
                           const std::vector<ListedBackup>& backups, const RecoveryTarget& target) {
   if (target.kind == RecoveryTarget::Kind::kPoint) return StateAtPoint(timeline, target.point);
   if (target.kind == RecoveryTarget::Kind::kTime)
-    return StateAtTime(store, timeline, target.unix_millis);
+    return StateAtTime(store, runtime, timeline, target.unix_millis);
   return LatestState(store, runtime, timeline, backups);
 }
 

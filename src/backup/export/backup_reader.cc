@@ -5,6 +5,7 @@
 
 #include "backup/format/compatibility.h"
 #include "backup/format/layout.h"
+#include "backup/read_ahead.h"
 #include "backup/repository/catalog.h"
 #include "backup/repository/damage.h"
 #include "backup/repository/file_lists.h"
@@ -91,10 +92,10 @@ Result<Gaps> BackupReader::ReadFiles(const PlaceSet& places, bool skip_damaged, 
   DamageLog damage(store_, runtime_, layout, manifest_.id);
   FileReader reader(store_, damage, layout, files, /*list=*/0, /*first=*/0);
   Gaps gaps = GapsWithin(manifest_, places);
-  for (Progress progress; reader.position() < files.totals(0).files;) {
+  Progress progress;
+  const auto consume = [&](std::uint64_t position, Result<std::string> content) {
     ETALON_RETURN_IF_ERROR(KeepAlive());
-    ETALON_ASSIGN_OR_RETURN(const DataFile file, files.At(0, reader.position()));
-    Result<std::string> content = reader.Next(places);
+    ETALON_ASSIGN_OR_RETURN(const DataFile file, files.At(0, position));
     if (!content.ok()) {
       ETALON_RETURN_IF_ERROR(SkipOrStop(file, content.status(), skip_damaged, runtime_));
       gaps.damaged.merge(BucketsWithin(file, places, manifest_.bucket_count));
@@ -103,7 +104,10 @@ Result<Gaps> BackupReader::ReadFiles(const PlaceSet& places, bool skip_damaged, 
     }
     files.totals(0).Advance(file, &progress);
     runtime_.OnProgress(progress);
-  }
+    return OkStatus();
+  };
+  const auto read = [&](std::uint64_t /*position*/) { return reader.Next(places); };
+  ETALON_RETURN_IF_ERROR(ReadAhead(runtime_, files.totals(0).files, read, consume));
   return gaps;
 }
 

@@ -11,6 +11,7 @@
 
 #include "backup/format/data_files.h"
 #include "backup/format/manifest.h"
+#include "backup/read_ahead.h"
 #include "security/crypto.h"
 
 namespace etalon::backup {
@@ -67,6 +68,30 @@ Result<Message> DecodeChecked(const std::string& path, const Result<std::string>
   return FailedPrecondition(Reason::kNewerFormat,
                             fmt::format("the archive file {} is in format {}. Use a newer version",
                                         path, message.format()));
+}
+
+Result<v1::Segment> UnpackSegment(const SegmentFile& file, const Result<std::string>& stored) {
+  ETALON_RETURN_IF_ERROR(CheckArchiveDownload(file.path, stored.status()));
+  v1::Segment segment;
+  if (const std::optional<std::string> content = Decompress(*stored, file.info.bytes());
+      !content || security::Sha256Hex(*content) != file.info.sha256() ||
+      !segment.ParseFromString(*content)) {
+    return ArchiveFault(file.path, "is truncated or was altered");
+  }
+  return segment;
+}
+
+Status VisitSegment(const SegmentFile& file, const Result<v1::Segment>& segment,
+                    const EntryVisitor& visit) {
+  if (!segment.ok()) return segment.status();
+  v1::JournalEntry entry;
+  for (const v1::SegmentRun& run : segment->runs()) {
+    for (const std::string& bytes : run.entries()) {
+      if (!entry.ParseFromString(bytes)) return ArchiveFault(file.path, "has an invalid entry");
+      ETALON_RETURN_IF_ERROR(visit(ShardUid(run.shard()), entry));
+    }
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -138,21 +163,7 @@ Result<std::string> EncodeSegment(const v1::Segment& segment, v1::SegmentInfo* i
 
 Status DecodeSegment(const SegmentFile& file, const Result<std::string>& stored,
                      const EntryVisitor& visit) {
-  ETALON_RETURN_IF_ERROR(CheckArchiveDownload(file.path, stored.status()));
-  v1::Segment segment;
-  if (const std::optional<std::string> content = Decompress(*stored, file.info.bytes());
-      !content || security::Sha256Hex(*content) != file.info.sha256() ||
-      !segment.ParseFromString(*content)) {
-    return ArchiveFault(file.path, "is truncated or was altered");
-  }
-  v1::JournalEntry entry;
-  for (const v1::SegmentRun& run : segment.runs()) {
-    for (const std::string& bytes : run.entries()) {
-      if (!entry.ParseFromString(bytes)) return ArchiveFault(file.path, "has an invalid entry");
-      ETALON_RETURN_IF_ERROR(visit(ShardUid(run.shard()), entry));
-    }
-  }
-  return OkStatus();
+  return VisitSegment(file, UnpackSegment(file, stored), visit);
 }
 
 std::unique_ptr<Downloads> DownloadSegments(ObjectStore& store,
@@ -163,16 +174,18 @@ std::unique_ptr<Downloads> DownloadSegments(ObjectStore& store,
   return store.StartDownloads(std::move(objects));
 }
 
-Status ReadSegments(ObjectStore& store, const std::vector<SegmentFile>& files,
+Status ReadSegments(ObjectStore& store, Runtime& runtime, const std::vector<SegmentFile>& files,
                     const EntryVisitor& visit,
                     const std::function<Status(const SegmentFile&)>& on_read) {
   if (files.empty()) return OkStatus();
   const std::unique_ptr<Downloads> downloads = DownloadSegments(store, files);
-  for (const SegmentFile& file : files) {
-    ETALON_RETURN_IF_ERROR(DecodeSegment(file, downloads->Next(), visit));
-    if (on_read) ETALON_RETURN_IF_ERROR(on_read(file));
-  }
-  return OkStatus();
+  return ReadAhead(
+      runtime, files.size(),
+      [&](std::size_t i) { return UnpackSegment(files[i], downloads->Next()); },
+      [&](std::size_t i, const Result<v1::Segment>& segment) {
+        ETALON_RETURN_IF_ERROR(VisitSegment(files[i], segment, visit));
+        return on_read ? on_read(files[i]) : OkStatus();
+      });
 }
 
 }  // namespace etalon::backup

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "backup/object_store.h"
+#include "backup/runtime.h"
 #include "common/ids.h"
 #include "common/status.h"
 #include "etalon/v1/archive.pb.h"
@@ -84,7 +85,7 @@ std::unique_ptr<Downloads> DownloadSegments(ObjectStore& store,
                                             const std::vector<SegmentFile>& files);
 // Downloads and decodes the segments in order, until one of them or a callback fails. `on_read` is
 // called after each segment.
-Status ReadSegments(ObjectStore& store, const std::vector<SegmentFile>& files,
+Status ReadSegments(ObjectStore& store, Runtime& runtime, const std::vector<SegmentFile>& files,
                     const EntryVisitor& visit,
                     const std::function<Status(const SegmentFile&)>& on_read = {});
 

@@ -193,7 +193,8 @@ Result<std::unique_ptr<Replay>> Replay::Load(ObjectStore& store, Runtime& runtim
     runtime.OnProgress(progress);
     return keep_alive();
   };
-  ETALON_RETURN_IF_ERROR(WithEarlierTimes(ReadSegments(store, plan.segments, apply, report)));
+  ETALON_RETURN_IF_ERROR(
+      WithEarlierTimes(ReadSegments(store, runtime, plan.segments, apply, report)));
   return replay;
 }
 
