@@ -65,14 +65,15 @@ def load(directory: Path) -> dict[str, Result]:
     """Returns the results by question. They must all be of one version.
 
     The questions about resharding must be of one kind of machine, and so must the others, because readers compare them.
-    The change feed's table has its own baseline, so it may be of any machine.
+    The tables of the change feed and of its archive have their own baselines, so they may be of any machine.
     """
     results = {path.stem: read(path) for path in sorted(directory.glob("*.json"))}
     versions = {result.version for result in results.values()}
     if len(versions) != 1:
         raise BenchmarkError(f"the results must be of one version, but are of {sorted(versions)}; measure all questions")
     for of_moves, group in ((True, "about resharding"), (False, "on other subjects than resharding")):
-        machines = {results[name].machine for name in results.keys() - {"changes"} if name.startswith("resharding") == of_moves}
+        names = results.keys() - {"changes", "archive"}
+        machines = {results[name].machine for name in names if name.startswith("resharding") == of_moves}
         if len(machines) > 1:
             raise BenchmarkError(f"the results {group} must be of one machine, but are of {sorted(machines)}; measure them all")
     return results

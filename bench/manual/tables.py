@@ -61,8 +61,9 @@ def spread(result: Result, figure: str, *runs: str) -> str:
 
 def setup(results: Mapping[str, Result]) -> str:
     text = "All processes, including the load generator, share the cores of one machine. Every write is synced to a majority.\n\n"
-    if "changes" in results:
-        text += f"* The table under Change feed is from {results['changes'].machine}.\n"
+    for heading, question in (("Change feed", "changes"), ("Archive of changes", "archive")):
+        if question in results:
+            text += f"* The table under {heading} is from {results[question].machine}.\n"
     for subject, question in (("The four tables under Resharding", "resharding"), ("All other tables", "calls")):
         machine = results[question].machine
         runs = [run for result in results.values() if result.machine == machine for run in result.runs.values()]
@@ -276,7 +277,9 @@ def archive(result: Result) -> Rows:
         "time for a restore point right after them | {largeCatchUpSeconds} s",
         "peak resident memory of the archiver | {archiverPeakBytes:MiB} MiB",
         "restore of the backup alone | {restoreMebibytesPerSecond} MiB/s",
-        "restore with {changes} changes of 1 KiB | {pointRestoreRatio} times as long",
+        "restore with {changes} changes of 1 KiB, relative to that | {pointRestoreRatio} times",
+        "its lowest round | {pointRestoreRatio:lowest} times",
+        "its highest round | {pointRestoreRatio:highest} times",
     ):
         yield fill(result, "archive/etalon", row)
 
