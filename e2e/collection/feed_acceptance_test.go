@@ -295,7 +295,7 @@ func (o *orders) checkWatchers() {
 	w := &keyWatchers{orders: o, writer: o.connectAs("app"), ahead: map[int]bool{}}
 	reader := o.connectAs("mirror")
 	var started atomic.Int64
-	o.inBackground(keyWatcherCount, func(ctx context.Context, n int) { w.watch(ctx, reader, n, sync.OnceFunc(func() { started.Add(1) })) })
+	stop := o.inBackground(keyWatcherCount, func(ctx context.Context, n int) { w.watch(ctx, reader, n, sync.OnceFunc(func() { started.Add(1) })) })
 	o.eventually("all watches have begun", func() bool { return started.Load() == keyWatcherCount })
 	_, all := w.byClock()
 	w.measure("undisturbed", all)
@@ -320,10 +320,10 @@ func (o *orders) checkWatchers() {
 	if min(len(ahead), len(right)) < keyWatcherCount/4 {
 		o.t.Fatalf("%d keys have a time that is ahead, and %d do not", len(ahead), len(right))
 	}
-	o.setClocksAhead(wrong, 0)
-	o.whileStopped(wrong, func() { w.measure("with the other shard stopped", right) })
-	o.ready()
-	w.putEach(all)
+	o.whileStopped(wrong, func() {
+		w.measure("with the other shard stopped", right)
+		stop() // The new pods have the right time, and that correction resets the shard's journal.
+	})
 }
 
 // watchUntilError returns the error that ends a watch of all changes, or that of a timeout.
