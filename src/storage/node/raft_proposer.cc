@@ -26,8 +26,7 @@ bool HasExpectedVoters(const v1::ChangeMembersRequest& change,
 RaftProposer::RaftProposer(const NodeResources& node, ReplicaState& replica,
                            const PeerLiveness& liveness, ShardTables& tables, Random& random,
                            EarliestTime earliest_time)
-    : wall_clock_(node.env.clock),
-      replica_(replica),
+    : replica_(replica),
       tables_(tables),
       random_(random),
       earliest_time_(std::move(earliest_time)),
@@ -71,9 +70,7 @@ Result<consensus::Proposed> RaftProposer::ProposeEntry(v1::LogEntry entry,
     if (!calls.empty()) entry.set_ttl_base_micros(UnixMicros(TtlBase()));
   }
   if (state.journal().on()) {
-    // Unlike the collection time, this recovers as soon as the clocks do.
-    const UnixTime agreed = clock_.AgreedTime(state.members());
-    entry.set_agreed_time_millis(UnixMillis(agreed != UnixTime() ? agreed : wall_clock_.WallNow()));
+    entry.set_agreed_time_millis(UnixMillis(clock_.EventTime(state.members(), time)));
   }
   if (state.version() >= kRollbackFormat && Term(state.history().term()) != replica_.term()) {
     entry.set_term_nonce(random_.NextId());

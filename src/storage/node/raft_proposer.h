@@ -57,7 +57,6 @@ class RaftProposer final : public Proposer {
                                            std::span<const CallTicket> calls = {});
   Result<consensus::Proposed> ProposeCommand(v1::Control control);
 
-  const Clock& wall_clock_;
   ReplicaState& replica_;
   ShardTables& tables_;
   Random& random_;

@@ -84,6 +84,14 @@ UnixTime ShardClock::AgreedTime(const std::vector<v1::MemberInfo>& members) cons
   return std::min(of_majority, RouterClock(now, Bound::kEarliest));
 }
 
+// A delayed message makes the agreed time early. The collection time does not follow it back, and
+// this replica's own clock shows whether that is right.
+UnixTime ShardClock::EventTime(const std::vector<v1::MemberInfo>& members, UnixTime stamped) const {
+  const UnixTime agreed = AgreedTime(members);
+  const UnixTime own = clock_.WallNow();
+  return agreed == UnixTime() ? own : std::max(agreed, std::min(own, stamped));
+}
+
 UnixTime ShardClock::SecondLatestClock(const std::vector<v1::MemberInfo>& members) const {
   const SteadyTime now = clock_.Now();
   std::vector<UnixTime> clocks = VoterClocks(members, now, Bound::kLatest);

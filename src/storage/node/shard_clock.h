@@ -43,6 +43,9 @@ class ShardClock {
   // The latest time that the wall clocks of a majority of the voters and of one router have
   // reached. Zero while too few are known.
   UnixTime AgreedTime(const std::vector<v1::MemberInfo>& members) const;
+  // Dates the events of an entry for which Stamp has returned `stamped`. Unlike the collection
+  // time, it recovers as soon as the clocks do.
+  UnixTime EventTime(const std::vector<v1::MemberInfo>& members, UnixTime stamped) const;
   // Of the voters and the router that is furthest ahead. With three or more clocks, one that is
   // wrong moves it in neither direction. Zero while fewer than two are known.
   UnixTime SecondLatestClock(const std::vector<v1::MemberInfo>& members) const;

@@ -61,6 +61,16 @@ TEST_F(ShardClockTest, ASoleReplicaNeedsOneRouterToAgree) {
   EXPECT_EQ(clock_.AgreedTime(members_), At(102));
 }
 
+TEST_F(ShardClockTest, ALateReadingDoesNotDateEventsBack) {
+  members_.resize(1);
+  EXPECT_EQ(clock_.EventTime(members_, UnixTime()), At(1000));
+  clock_.OnRouterClock(At(993));
+  EXPECT_EQ(clock_.EventTime(members_, At(1000)), At(1000));
+  EXPECT_EQ(clock_.EventTime(members_, At(993)), At(993)) << "only its own clock is ahead";
+  clock_.OnRouterClock(At(1000));
+  EXPECT_EQ(clock_.EventTime(members_, At(9000)), At(1000)) << "the collection time is ahead";
+}
+
 TEST_F(ShardClockTest, OneWrongClockDoesNotMoveTheBaseOfTtls) {
   EXPECT_EQ(clock_.SecondLatestClock(members_), UnixTime());
   Report(2, At(1000));
