@@ -85,6 +85,7 @@ void ArchivePrograms::Archive(Process& process) {
   const auto note = [this, &process](const v1::ArchiveReport& report) {
     if (process.fiber.killed()) return;
     record_.report = report;
+    if (!report.problem().empty()) record_.last_problem = report.problem();
     if (report.window() != 0) record_.windows.insert(report.window());
   };
   const bool tiny = random_.Chance(1, 3);

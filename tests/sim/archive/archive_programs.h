@@ -45,6 +45,7 @@ class ArchivePrograms {
     std::vector<Span> points = {};
     std::vector<RestoredState> exports = {};
     std::set<std::uint64_t> windows = {};
+    std::string last_problem = {};
     v1::ArchiveReport report = {};  // The last one.
   };
 

@@ -58,9 +58,11 @@ class ArchiveStories : private ClusterSteps {
       : ClusterSteps(cluster, run, writes), writes_(writes), programs_(cluster, story.programs) {
     run_.Add([this] { return programs_.failure(); });
     run_.Add([this] {
+      excuses_.window_ends = excuses_.window_ends || WasTrimmedByAFullDisk();
       if (excuses_.window_ends) return std::string();
-      return record_.windows.size() > 1 ? "a window has ended without a reset"
-                                        : programs_.CheckConfirmations();
+      return record_.windows.size() > 1
+                 ? "a window has ended without a reset: " + record_.last_problem
+                 : programs_.CheckConfirmations();
     });
   }
 
@@ -197,6 +199,15 @@ class ArchiveStories : private ClusterSteps {
   }
 
  private:
+  // A full disk shortens the journal, also before the archiver has read it.
+  bool WasTrimmedByAFullDisk() const {
+    return world_.acts_by_kind().contains("full disk") &&
+           std::ranges::any_of(cluster_.shards(), [this](int shard) {
+             const bucket::StateMachine* state = cluster_.LeaderState(shard);
+             return state != nullptr && state->journal().state().trimmed_early();
+           });
+  }
+
   // Ends the faults and the writes, and returns a time that is archived and follows all of them.
   std::optional<SteadyTime> CatchUp() {
     chaos_.Relent();
