@@ -56,6 +56,11 @@ TEST_F(FullDiskTest, OfAllReplicas) {
   for (const Process& storage : storages) SetFull(storage.name, true);
   collection_.Await("writes are refused",
                     [&] { return Put("probe", "k", "v").reason() == Reason::kDiskFull; });
+  // Until then, leadership can pass to a replica that has not noticed its own full disk.
+  for (const Process& storage : storages) {
+    collection_.Await(storage.name + " has noticed",
+                      [&] { return Times(collection_.LogOf(storage.name), "disk_full") > 0; });
+  }
   load.Stop();
 
   // Said clearly, to the caller and to whoever looks.
