@@ -52,7 +52,7 @@ class BackupReader {
 
   // Downloads only the files that overlap `places`, and returns GapsWithin. A damaged file is
   // DATA_LOSS, or with `skip_damaged` a warning and an entry in the result. A damaged segment
-  // is never skipped. It fails if `sink` does.
+  // is never skipped. It fails if `sink` does, which is called on any thread, one at a time.
   Result<Gaps> Read(const PlaceSet& places, bool skip_damaged, const Sink& sink);
 
  private:
