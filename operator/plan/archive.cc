@@ -226,7 +226,7 @@ class ArchivePlanner {
     } else if (now_ - state_.since > Patience()) {
       Set(ConditionStatus::kFalse, "NoReport",
           "no leader has a recent report from the archiver: check its log, and that it can reach "
-          "the storages");
+          "the storages and the location");
     } else {
       Set(ConditionStatus::kUnknown, "Starting", "waiting for a report from the archiver");
       AwaitReport();

@@ -146,6 +146,7 @@ TEST_F(Archiver, WritesToAnEncryptedBucketThatIsDownAtFirst) {
   std::ofstream(secret_file) << "outdated";
   const auto archiver = StartArchiver();
   AwaitProblem(*archiver, "connection refused");
+  AwaitLog(*archiver, "warning: cannot ");
   ASSERT_NO_FATAL_FAILURE(server.Start());
   AwaitProblem(*archiver, "check the S3 credentials");
   std::ofstream(secret_file) << backup::S3Server::kSecretKey;

@@ -103,6 +103,7 @@ class ArchiverCommand {
     // The archiver retries by itself, and cannot report a failure while the store is retrying.
     s3.patience = std::min(s3.patience, options_.interval);
     s3.on_warning = [this](const Status& risk) { runtime_.OnWarning(risk); };
+    s3.on_retry = s3.on_warning;  // A store that hangs takes minutes to fail for good.
     s3.interrupted = [this] { return runtime_.Interrupted(); };
     return backup::OpenStore(options_.location, std::move(s3), /*create=*/true);
   }
