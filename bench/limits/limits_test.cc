@@ -70,16 +70,16 @@ TEST(Confinement, SlowsReadsOnlyIfTheyMissThePageCache) {
                        "python3 -c 'import os; f = os.open(\"" + dir.path() +
                            "/file\", os.O_RDWR | os.O_CREAT); " + code + "'");
   };
-  if (!python("os.write(f, bytes(9999)); os.preadv(f, [bytearray(1)], 0, os.RWF_NOWAIT)")) {
-    GTEST_SKIP() << "the file system does not report cache hits";
-  }
-  ASSERT_TRUE(python("assert os.pread(f, 20000, 0) == bytes(9999)"));
+  // Eviction is only advice, so fincore checks that it has happened.
+  const std::string cached = "int(os.popen(\"fincore -bno RES " + dir.path() + "/file\").read())";
+  ASSERT_TRUE(python("os.write(f, bytes(9999)); assert os.pread(f, 20000, 0) == bytes(9999)"));
   EXPECT_EQ((*created)->slow_reads(), 0u);
-  // Eviction is only advice, so it is repeated.
-  ASSERT_TRUE(python(
-      "[(os.fsync(f), os.posix_fadvise(f, 0, 0, os.POSIX_FADV_DONTNEED), os.pread(f, 9999, 0)) "
-      "for i in range(20)]"));
-  EXPECT_GT((*created)->slow_reads(), 0u);
+  if (!python("assert any((os.fsync(f), os.posix_fadvise(f, 0, 0, os.POSIX_FADV_DONTNEED)) and " +
+              cached + " == 0 for i in range(20))")) {
+    GTEST_SKIP() << "the file system does not evict pages on request";
+  }
+  ASSERT_TRUE(python("assert os.pread(f, 9999, 0) == bytes(9999)"));
+  EXPECT_EQ((*created)->slow_reads(), 1u);
 }
 
 TEST(Confinement, CountsOomKillsAndCleansUp) {

@@ -11,9 +11,11 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/uio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <climits>
 #include <cstdio>
@@ -55,18 +57,25 @@ bool IsData(int fd) {
          (path.size() == data_dir.size() || path[data_dir.size()] == '/');
 }
 
-// Returns the size read if the page cache holds the whole range, and otherwise -1.
-ssize_t ReadCached(int fd, void* buffer, std::size_t size, off64_t offset) {
-  if ((fcntl(fd, F_GETFL) & O_DIRECT) != 0) return -1;
-  std::size_t done = 0;
-  while (done < size) {
-    const iovec rest{static_cast<char*>(buffer) + done, size - done};
-    const ssize_t got = preadv64v2(fd, &rest, 1, offset + static_cast<off64_t>(done), RWF_NOWAIT);
-    if (got < 0) return -1;
-    if (got == 0) break;
-    done += static_cast<std::size_t>(got);
+// Whether the page cache holds all of the range that the file has. A read with RWF_NOWAIT cannot
+// tell: it starts the I/O, and succeeds if a fast disk completes that in time.
+bool IsCached(int fd, std::size_t size, off64_t offset) {
+  struct stat64 file {};
+  if ((fcntl(fd, F_GETFL) & O_DIRECT) != 0 || fstat64(fd, &file) != 0) return false;
+  const off64_t page = sysconf(_SC_PAGESIZE);
+  const off64_t end = std::min(file.st_size, offset + static_cast<off64_t>(size));
+  std::array<unsigned char, 256> resident{};
+  for (off64_t first = offset - offset % page; first < end; first += page * std::ssize(resident)) {
+    const off64_t pages = std::min((end - first + page - 1) / page, std::ssize(resident));
+    const auto bytes = static_cast<std::size_t>(pages * page);
+    void* const mapped = mmap64(nullptr, bytes, PROT_NONE, MAP_SHARED, fd, first);
+    if (mapped == MAP_FAILED) return false;
+    const bool known = mincore(mapped, bytes, resident.data()) == 0;
+    munmap(mapped, bytes);
+    const auto missing = [](unsigned char state) { return (state & 1U) == 0; };
+    if (!known || std::any_of(resident.begin(), resident.begin() + pages, missing)) return false;
   }
-  return static_cast<ssize_t>(done);
+  return true;
 }
 
 // The time of the real operation counts toward the delay, so the local disk's own latency drops
@@ -92,8 +101,7 @@ auto Slowly(int fd, std::int64_t nanos, std::atomic<std::uint64_t>& count, Opera
 ssize_t Read(int fd, void* buffer, std::size_t size, off64_t offset) {
   static const auto real = reinterpret_cast<decltype(&pread64)>(dlsym(RTLD_NEXT, "pread64"));
   const std::int64_t nanos = DelayNanos();
-  if (nanos == 0 || offset < 0) return real(fd, buffer, size, offset);
-  if (const ssize_t cached = ReadCached(fd, buffer, size, offset); cached >= 0) return cached;
+  if (nanos == 0 || offset < 0 || IsCached(fd, size, offset)) return real(fd, buffer, size, offset);
   return Slowly(fd, nanos, control->slow_reads, [&] { return real(fd, buffer, size, offset); });
 }
 
