@@ -5,8 +5,8 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <string>
-#include <utility>
+#include <memory_resource>
+#include <string_view>
 
 #include "backup/replay/sorted_runs.h"
 #include "common/status.h"
@@ -17,7 +17,7 @@ namespace etalon::backup {
 struct OverlayLimits {
   std::size_t memory_bytes = 32U << 20U;
   std::size_t block_bytes = 128U << 10U;
-  std::size_t fan_in = 64;
+  std::size_t fan_in = 128;
 };
 
 // It keeps the newest changes in memory, and the others in SortedRuns, with their errors.
@@ -25,16 +25,14 @@ struct OverlayLimits {
 class Overlay {
  public:
   // `on_block` is that of SortedRuns.
-  explicit Overlay(std::function<Status()> on_block, const OverlayLimits& limits = {})
-      : memory_bytes_(limits.memory_bytes),
-        runs_(limits.block_bytes, limits.fan_in, std::move(on_block)) {}
+  explicit Overlay(std::function<Status()> on_block, const OverlayLimits& limits = {});
 
-  Status Put(std::string key, std::string value) {
-    return Set(std::move(key), RunEntry::Action::kPut, std::move(value));
+  Status Put(std::string_view key, std::string_view value) {
+    return Set(key, RunEntry::Action::kPut, value);
   }
-  Status Delete(std::string key) { return Set(std::move(key), RunEntry::Action::kDelete, {}); }
+  Status Delete(std::string_view key) { return Set(key, RunEntry::Action::kDelete, {}); }
   // Deletes the keys from `begin` up to, but not including, `end`.
-  Status DeleteRange(std::string begin, std::string end);
+  Status DeleteRange(std::string_view begin, std::string_view end);
 
   // The result is valid until the next change.
   Result<std::unique_ptr<RunCursor>> Read();
@@ -43,20 +41,26 @@ class Overlay {
   class TableCursor;
   // As RunEntry.
   struct Slot {
-    std::string value = {};
+    std::string_view value = {};
     RunEntry::Action action = RunEntry::Action::kKeep;
     bool deletes_following = false;
   };
-  using Table = std::map<std::string, Slot>;
+  using Table = std::pmr::map<std::string_view, Slot>;
 
-  Status Set(std::string key, RunEntry::Action action, std::string value);
+  Status Set(std::string_view key, RunEntry::Action action, std::string_view value);
+  // Returns a copy that is valid until the next spill.
+  std::string_view Keep(std::string_view bytes);
   bool DeletesBefore(Table::const_iterator position) const;
   Status SpillIfFull() { return used_bytes_ < memory_bytes_ ? OkStatus() : Spill(); }
   Status Spill();
 
   const std::size_t memory_bytes_;
   SortedRuns runs_;
-  Table table_;
+  // The table is freed all at once. With malloc, the heap would fragment, and each run would take
+  // longer than the one before it.
+  const std::unique_ptr<char[]> memory_;  // NOLINT(modernize-avoid-c-arrays): it stays untouched.
+  std::pmr::monotonic_buffer_resource arena_;
+  Table table_{&arena_};
   std::size_t used_bytes_ = 0;  // An upper bound, because it includes replaced entries.
 };
 

@@ -63,20 +63,19 @@ class ChangeApplier {
       ETALON_RETURN_IF_ERROR(
           overlay_.Delete(store::DataKey(value, manifest_.bucket_count, space, change.key())));
     }
-    std::string key = key_of(space, change.key());
+    const std::string key = key_of(space, change.key());
     switch (change.kind()) {
       case v1::JournalChange::PUT:
         // An expired put is kept, because it hides the value that it has replaced.
-        return overlay_.Put(std::move(key), has_ttl->second
-                                                ? store::EncodeExpiringValue(
-                                                      {change.value(), change.expires_at_millis()})
-                                                : change.value());
+        if (!has_ttl->second) return overlay_.Put(key, change.value());
+        return overlay_.Put(
+            key, store::EncodeExpiringValue({change.value(), change.expires_at_millis()}));
       case v1::JournalChange::DELETE:
       case v1::JournalChange::EXPIRED:
-        return overlay_.Delete(std::move(key));
+        return overlay_.Delete(key);
       case v1::JournalChange::DELETE_RANGE: {
         const SpaceId next(static_cast<std::uint16_t>(space.value() + 1));
-        return overlay_.DeleteRange(std::move(key),
+        return overlay_.DeleteRange(key,
                                     key_of(change.value().empty() ? next : space, change.value()));
       }
       default:
