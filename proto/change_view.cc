@@ -25,6 +25,9 @@ std::optional<ChangeView> ViewChange(std::string_view change) {
         if (previous > v1::PREVIOUS_FOUND) view.returns_value = true;
       } else {
         if (fields.tag() == v1::Change::kDeleteAllFieldNumber) view.deletes_all = true;
+        if (fields.tag() == v1::Change::kIncrementFieldNumber)
+          view.reads_previous = view.updates = true;
+        if (fields.tag() == v1::Change::kTouchFieldNumber) view.updates = true;
         fields.skip();
       }
     }
@@ -34,10 +37,10 @@ std::optional<ChangeView> ViewChange(std::string_view change) {
   return view;
 }
 
-bool ReturnsValues(std::string_view mutate_args) {
+bool AnyChange(std::string_view mutate_args, bool ChangeView::*flag) {
   bool any = false;
-  ForEachElement(mutate_args, v1::MutateArgs::kChangesFieldNumber, [&any](std::string_view change) {
-    any = any || ViewChange(change).value_or(ChangeView()).returns_value;
+  ForEachElement(mutate_args, v1::MutateArgs::kChangesFieldNumber, [&](std::string_view change) {
+    any = any || ViewChange(change).value_or(ChangeView()).*flag;
   });
   return any;
 }

@@ -11,14 +11,15 @@ namespace etalon {
 struct ChangeView {
   std::string_view space;
   bool deletes_all = false;
-  bool reads_previous = false;
+  bool reads_previous = false;  // An increment does too.
+  bool updates = false;         // It is an increment or a touch.
   bool returns_value = false;
 };
 
 // `change` is a serialized v1::Change. Null if it cannot be parsed.
 std::optional<ChangeView> ViewChange(std::string_view change);
 
-// Whether the result of a serialized v1::MutateArgs can contain values.
-bool ReturnsValues(std::string_view mutate_args);
+// Whether a change of a serialized v1::MutateArgs has this flag.
+bool AnyChange(std::string_view mutate_args, bool ChangeView::*flag);
 
 }  // namespace etalon

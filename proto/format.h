@@ -36,6 +36,8 @@ inline constexpr std::uint32_t kTimeCorrectionFormat = 7;
 inline constexpr std::uint32_t kSpaceStateFormat = 7;
 // A shard can keep a journal of its changes.
 inline constexpr std::uint32_t kJournalFormat = 7;
+// A mutate can increment counters and touch records.
+inline constexpr std::uint32_t kIncrementFormat = 7;
 
 // The highest format that this program supports.
 inline constexpr std::uint32_t kMaxFormat = kTimeCorrectionFormat;

@@ -49,10 +49,13 @@ bool IsMutateOfDeletes(std::string_view args) {
 }
 
 Status NotInFormat(Function function, std::uint32_t format) {
-  const FunctionTraits& traits = TraitsOf(function);
+  return NotInFormat(TraitsOf(function).features, TraitsOf(function).min_format, format);
+}
+
+Status NotInFormat(std::string_view features, std::uint32_t min_format, std::uint32_t format) {
   return FailedPrecondition(Reason::kFormatTooOld,
-                            std::string(traits.features) + " need data format " +
-                                std::to_string(traits.min_format) + ", and format " +
+                            std::string(features) + " need data format " +
+                                std::to_string(min_format) + ", and format " +
                                 std::to_string(format) + " is in force. Finish the upgrade",
                             {.number = format});
 }

@@ -209,7 +209,8 @@ inline bool IsWrite(std::string_view function) { return IsWrite(FunctionNamed(fu
 
 // Whether the result of a call with these arguments can hold values of records.
 inline bool MayReturnValues(Function function, std::string_view args) {
-  return function == Function::kMutate ? ReturnsValues(args) : TraitsOf(function).may_return_values;
+  return function == Function::kMutate ? AnyChange(args, &ChangeView::returns_value)
+                                       : TraitsOf(function).may_return_values;
 }
 
 // Whether a shard accepts the function while `format` is in force.
@@ -218,6 +219,8 @@ constexpr bool IsInFormat(Function function, std::uint32_t format) {
 }
 // The failure of a call otherwise: FAILED_PRECONDITION/FORMAT_TOO_OLD.
 Status NotInFormat(Function function, std::uint32_t format);
+// The same for `features`, as in FunctionTraits, which only some calls of a function use.
+Status NotInFormat(std::string_view features, std::uint32_t min_format, std::uint32_t format);
 
 // The names of the built-in operations that `selected` accepts, as in "get, page, scan".
 std::string BuiltInNames(bool (*selected)(Function));

@@ -126,6 +126,10 @@ std::string_view ReasonName(Reason reason) {
       return "HISTORY_CHANGED";
     case Reason::kChangesDisabled:
       return "CHANGES_DISABLED";
+    case Reason::kNotANumber:
+      return "NOT_A_NUMBER";
+    case Reason::kCounterOverflow:
+      return "COUNTER_OVERFLOW";
   }
   return "UNKNOWN";
 }

@@ -81,6 +81,10 @@ enum class Reason : std::uint16_t {
   kHistoryChanged = 139,
   // The collection has no change feed.
   kChangesDisabled = 140,
+  // An increment has found a value that is no decimal 64-bit integer.
+  kNotANumber = 141,
+  // The result of an increment would not fit into 64 bits.
+  kCounterOverflow = 142,
 };
 
 // "WRONG_BUCKET"; "UNKNOWN" for a number that this program does not know.

@@ -20,7 +20,8 @@ bool IsRememberedResult(const Status& status) {
   const Reason reason = status.reason();
   return status.ok() || reason == Reason::kKeyExists || reason == Reason::kKeyNotFound ||
          reason == Reason::kConditionFailed || reason == Reason::kFunctionFailed ||
-         reason == Reason::kFunctionLimit;
+         reason == Reason::kFunctionLimit || reason == Reason::kNotANumber ||
+         reason == Reason::kCounterOverflow;
 }
 
 }  // namespace

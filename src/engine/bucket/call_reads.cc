@@ -61,6 +61,9 @@ std::optional<ApplyReads> ReadsOfCall(std::string_view bytes, const ShardState& 
   for (const Txn::Report& report : txn.reports) {
     found.keys.push_back({txn.mutations[report.mutation].key, true});
   }
+  for (const Txn::Update& update : txn.updates) {
+    found.keys.push_back({txn.mutations[update.mutation].key, true});
+  }
   for (const Txn::ExpiringPut& put : txn.expiring) {
     if (put.expiry.keep()) found.keys.push_back({txn.mutations[put.mutation].key, true});
   }

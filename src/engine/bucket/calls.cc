@@ -8,7 +8,6 @@
 #include "engine/bucket/key_ranges.h"
 #include "engine/bucket/meta_codec.h"
 #include "engine/bucket/record_expiry.h"
-#include "engine/store/expiring_value.h"
 #include "etalon/v1/log.pb.h"
 #include "proto/request_ttl.h"
 #include "proto/wire.h"
@@ -38,9 +37,9 @@ CallOutcome OutcomeOf(v1::RequestResult result) {
 
 // What a request ID keeps of an outcome. It is empty for a write that was applied.
 std::string KeptOf(const CallOutcome& outcome, const Txn& txn) {
-  if (outcome.status.ok() && !txn.effects && txn.reports.empty()) return {};
+  if (outcome.status.ok() && !txn.effects && !txn.HasResult()) return {};
   v1::RequestResult kept;
-  if (txn.effects || !txn.reports.empty() || !txn.ranges.empty()) {
+  if (txn.effects || txn.HasResult() || !txn.ranges.empty()) {
     kept.set_result(outcome.result);
     if (!outcome.status.ok()) *kept.mutable_failure() = ToProto(outcome.status);
     if (txn.effects && txn.effects->has_map_level()) kept.set_map_level(txn.effects->map_level());
@@ -55,12 +54,12 @@ std::string KeptOf(const CallOutcome& outcome, const Txn& txn) {
 
 // A call whose result is too large leaves no trace, so its retry runs again.
 bool IsAlwaysRecorded(const v1::Call& call, const Txn& txn) {
-  return !call.has_max_result_bytes() || txn.reports.empty();
+  return !call.has_max_result_bytes() || !txn.HasResult();
 }
 
 // Whether the transaction needs no record. Most writes are like that.
 bool IsBlind(const Txn& txn) {
-  return txn.conditions.empty() && txn.ranges.empty() && txn.reports.empty() &&
+  return txn.conditions.empty() && txn.ranges.empty() && !txn.HasResult() &&
          std::all_of(txn.mutations.begin(), txn.mutations.end(),
                      [](const Mutation& mutation) { return store::HasShardingKey(mutation.key); });
 }
@@ -71,14 +70,12 @@ bool Holds(const Txn::Condition& condition, const std::optional<LiveRecord>& rec
   return condition.test == Txn::Test::kExists;
 }
 
-// Returns a serialized v1::MutateResult.
-Result<std::string> ReportPrevious(const Txn& txn, Records& records) {
-  v1::MutateResult result;
+Status ReportPrevious(const Txn& txn, Records& records, v1::MutateResult* result) {
   std::size_t bytes = 0;
   for (const Txn::Report& report : txn.reports) {
     ETALON_ASSIGN_OR_RETURN(std::optional<LiveRecord> record,
                             records.Get(txn.mutations[report.mutation].key));
-    v1::GetResult& previous = *result.add_previous();
+    v1::GetResult& previous = *result->add_previous();
     previous = ToGetResult(std::move(record));
     if (!report.with_value) std::string().swap(*previous.mutable_value());
     bytes += previous.value().size();
@@ -88,35 +85,13 @@ Result<std::string> ReportPrevious(const Txn& txn, Records& records) {
                              Reason::kTooLarge);
     }
   }
-  return result.SerializeAsString();
+  return OkStatus();
 }
 
 // Makes the transaction begin by deleting these records.
 void DeleteFirst(const std::vector<Mutation>& deletes, Txn* txn) {
   txn->mutations.insert(txn->mutations.begin(), deletes.begin(), deletes.end());
   for (Txn::RangeDelete& range : txn->ranges) range.before += deletes.size();
-  for (Txn::ExpiringPut& put : txn->expiring) put.mutation += deletes.size();
-  for (Txn::Report& report : txn->reports) report.mutation += deletes.size();
-}
-
-// Adds the expiry to each value for a space with a TTL. Returns those that are not 0.
-Result<std::vector<std::uint64_t>> AddExpiries(TtlOrigin origin, Records& records, Txn* txn) {
-  std::vector<std::uint64_t> expiries;
-  for (const Txn::ExpiringPut& put : txn->expiring) {
-    Mutation& mutation = txn->mutations[put.mutation];
-    std::optional<store::ExpiringValue> previous;
-    if (put.expiry.keep()) {
-      ETALON_ASSIGN_OR_RETURN(const std::optional<LiveRecord> record, records.Get(mutation.key));
-      if (record) previous = {{}, record->expires_at_millis, record->period};
-    }
-    store::ExpiringValue stored =
-        NewExpiry(put.expiry, put.default_ttl_millis, origin.time, origin.period, previous);
-    if (put.period != 0) stored.period = put.period == kCurrentPeriod ? origin.period : put.period;
-    stored.value = *mutation.put;
-    mutation.put = store::EncodeExpiringValue(stored);
-    if (stored.expires_at_millis != 0) expiries.push_back(stored.expires_at_millis);
-  }
-  return expiries;
 }
 
 }  // namespace
@@ -182,17 +157,15 @@ Result<CallOutcome> Calls::Evaluate(RoutingValue routing_value, TtlOrigin origin
                             (confirmed ? *confirmed : records).MayHaveKeyless(*range.keyless));
     if (found) return KeylessInRange(range.value);
   }
-  CallOutcome outcome;
-  if (!txn->reports.empty()) {
-    ETALON_ASSIGN_OR_RETURN(outcome.result, ReportPrevious(*txn, records));
-  }
-  ETALON_RETURN_IF_ERROR(CompleteMutations(routing_value, origin, records, txn));
-  return outcome;
+  v1::MutateResult result;
+  ETALON_RETURN_IF_ERROR(ReportPrevious(*txn, records, &result));
+  ETALON_RETURN_IF_ERROR(CompleteMutations(routing_value, origin, records, txn, &result));
+  return CallOutcome{OkStatus(), result.SerializeAsString()};
 }
 
 Status Calls::CompleteMutations(RoutingValue routing_value, TtlOrigin origin, Records& records,
-                                Txn* txn) {
-  ETALON_ASSIGN_OR_RETURN(const auto expiries, AddExpiries(origin, records, txn));
+                                Txn* txn, v1::MutateResult* result) {
+  ETALON_ASSIGN_OR_RETURN(const auto expiries, CompleteValues(origin, records, txn, result));
   ETALON_RETURN_IF_ERROR(records.Resolve(&txn->mutations));
   if (state_.header().version() >= kTimeCorrectionFormat) {
     // If the time went back, they would return and hide what this call writes or deletes.
@@ -232,7 +205,8 @@ std::optional<CallOutcome> Calls::Recall(const v1::Call& call, const v1::LogEntr
   if (!Compile(call, state_, &txn_).ok()) return std::nullopt;
   const RoutingValue value(call.routing_value());
   Records records(RecordScope::Of(state_, value), {store_, store::ReadMode::kBlocking}, &changes_);
-  if (!CompleteMutations(value, OriginOf(entry), records, &txn_).ok()) return std::nullopt;
+  v1::MutateResult unused;
+  if (!CompleteMutations(value, OriginOf(entry), records, &txn_, &unused).ok()) return std::nullopt;
   return outcome;
 }
 
@@ -449,7 +423,7 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
   Result<std::optional<CallOutcome>> first =
       FirstOutcome(call, state_.bucket_count(), requests_, state_.log_time());
   if (!first.ok()) {
-    if (!Compile(call, state_, &txn_).ok() || txn_.reports.empty()) return first.status();
+    if (!Compile(call, state_, &txn_).ok() || !txn_.HasResult()) return first.status();
     return LeaveUndecided(call, first.status());
   }
   if (first->has_value()) return **std::move(first);
@@ -478,10 +452,11 @@ Result<CallOutcome> Calls::Apply(const v1::Call& call, const v1::LogEntry& entry
     }
     outcome = evaluated.ok() ? *std::move(evaluated) : CallOutcome{evaluated.status(), {}};
   }
-  if (call.has_max_result_bytes() && outcome.result.size() > call.max_result_bytes()) {
-    return CallOutcome{Aborted(Reason::kTooLarge, "the result exceeds its reserved memory",
-                               {.number = outcome.result.size()}),
-                       {}};
+  const std::size_t needed = outcome.status.ok() ? outcome.result.size() + txn.touched_bytes : 0;
+  if (call.has_max_result_bytes() && needed > call.max_result_bytes()) {
+    return CallOutcome{
+        Aborted(Reason::kTooLarge, "the result exceeds its reserved memory", {.number = needed}),
+        {}};
   }
 
   const std::uint32_t bucket = state_.BucketAt(value);

@@ -13,6 +13,7 @@
 #include "common/status.h"
 #include "engine/bucket/changes.h"
 #include "engine/bucket/forward_journal.h"
+#include "engine/bucket/new_values.h"
 #include "engine/bucket/records.h"
 #include "engine/bucket/request_ids.h"
 #include "engine/bucket/shard_state.h"
@@ -38,12 +39,6 @@ Result<std::optional<CallOutcome>> FirstOutcome(const v1::Call& call, std::uint3
 // As CheckCall, but lets a retry pass whose first attempt was applied before its space was closed.
 // Apply then repeats the first outcome.
 Status Admit(const v1::Call& call, const ShardState& state, const RequestIds& requests, Txn* txn);
-
-// What the TTLs of one call count from.
-struct TtlOrigin {
-  UnixTime time;
-  std::uint64_t period = 0;
-};
 
 class Calls {
  public:
@@ -71,8 +66,8 @@ class Calls {
   // If the outcome is OK, the mutations have the keys and values to store. Fails as Records does.
   Result<CallOutcome> Evaluate(RoutingValue routing_value, TtlOrigin origin, Txn* txn);
   // The last step of Evaluate, for a call whose conditions hold.
-  Status CompleteMutations(RoutingValue routing_value, TtlOrigin origin, Records& records,
-                           Txn* txn);
+  Status CompleteMutations(RoutingValue routing_value, TtlOrigin origin, Records& records, Txn* txn,
+                           v1::MutateResult* result);
   // Like Evaluate for the call in `txn_`, with the outcome that another replica has recorded.
   std::optional<CallOutcome> Recall(const v1::Call& call, const v1::LogEntry& entry);
   // Reports all that the call in `txn_` may have changed as unknown, or else returns `failure`.

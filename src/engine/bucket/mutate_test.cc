@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "common/random.h"
@@ -48,6 +49,12 @@ class MutateTest : public ::testing::Test {
   void Write(const v1::Call& call) {
     const Status status = a_.Do(call).status;
     EXPECT_TRUE(status.ok()) << status.ToString();
+  }
+  std::string ResultOf(const v1::Call& call) {
+    const CallOutcome outcome = a_.Do(call);
+    v1::MutateResult result;
+    EXPECT_TRUE(result.ParseFromString(outcome.result));
+    return outcome.status.ok() ? result.ShortDebugString() : outcome.status.ToString();
   }
   void AdvanceTo(std::uint64_t millis) {
     a_.wall_millis = kStart + millis;
@@ -174,13 +181,117 @@ TEST_F(MutateTest, TooManyPreviousValuesChangeNothing) {
   EXPECT_GT(a_.Do(Mutate({take})).result.size(), kMaxValueBytes);
 }
 
+TEST_F(MutateTest, ACounterKeepsTheExpiryOfItsCreation) {
+  const v1::Call add = Mutate({"key: 'a' increment: 2 expiry { ttl_millis: 10 }"});
+  EXPECT_EQ(ResultOf(add), "counters: 2");
+  AdvanceTo(9);
+  EXPECT_EQ(ResultOf(add), "counters: 4");
+  EXPECT_EQ(Lookup(a_, kPlumless, "a"), "4");
+  EXPECT_EQ(Lookup(a_, kBuckeroo, "a"), "absent");
+  AdvanceTo(10);
+  EXPECT_EQ(ResultOf(Mutate({"key: 'a' increment: -3"})), "counters: -3");
+  AdvanceTo(1010);
+  EXPECT_EQ(Present("a"), "");
+  EXPECT_EQ(ResultOf(Mutate({"space: 'accounts' increment: 0"})), "counters: 0");
+}
+
+TEST_F(MutateTest, AFailedIncrementChangesNothingAndIsRemembered) {
+  const std::vector<std::tuple<std::string, std::string, Reason>> cases = {
+      {"9223372036854775807", "1", Reason::kCounterOverflow},
+      {"-1", "-9223372036854775808", Reason::kCounterOverflow},
+      {"9223372036854775808", "-1", Reason::kNotANumber},
+      {"", "1", Reason::kNotANumber},
+      {"1.0", "1", Reason::kNotANumber},
+      {" 1", "1", Reason::kNotANumber},
+      {"1\n", "1", Reason::kNotANumber},
+      {"+1", "1", Reason::kNotANumber},
+      {std::string("1\0", 2), "1", Reason::kNotANumber}};
+  std::uint64_t sequence = 0;
+  for (const auto& [value, increment, reason] : cases) {
+    Write(By(kPlumless, PutCall(0, "a", value)));
+    const v1::Call call =
+        WithId(Mutate({"key: 'b' put: ''", "key: 'a' increment: " + increment}), 7, ++sequence);
+    EXPECT_EQ(a_.Do(call).status.reason(), reason) << value;
+    EXPECT_EQ(Lookup(a_, kPlumless, "a"), value);
+    Write(Mutate({"key: 'a' delete: true"}));
+    EXPECT_EQ(a_.Do(call).status.reason(), reason) << value;
+    EXPECT_EQ(Present("ab"), "");
+  }
+  EXPECT_EQ(ResultOf(Mutate({"key: 'a' increment: -9223372036854775808"})),
+            "counters: -9223372036854775808");
+}
+
+TEST_F(MutateTest, ARetryOfAnUpdateReturnsTheFirstResult) {
+  const v1::Call call = WithId(Mutate({"key: 'a' increment: 1", "key: 'b' touch: true"}), 7, 1);
+  for (int attempt = 0; attempt < 2; ++attempt, a_.Restart()) {
+    EXPECT_EQ(ResultOf(call), "counters: 1 touched: false");
+    Write(Mutate({"key: 'b' put: ''"}));
+  }
+  EXPECT_EQ(Lookup(a_, kPlumless, "a"), "1");
+}
+
+TEST_F(MutateTest, ATouchChangesOnlyTheExpiryAndCreatesNothing) {
+  Write(Keyless(Mutate({"key: 'a' put: 'v'"})));
+  Write(Mutate({"key: 'b' put: 'w' expiry { never: true }", "key: 'c' put: ''"}));
+  AdvanceTo(500);
+  EXPECT_EQ(ResultOf(Mutate({"key: 'a' touch: true expiry { never: true }", "key: 'b' touch: true",
+                             "key: 'd' touch: true"})),
+            "touched: true touched: true touched: false");
+  AdvanceTo(1499);
+  EXPECT_EQ(ResultOf(Mutate({"key: 'c' touch: true"})), "touched: false");
+  EXPECT_EQ(Lookup(a_, kPlumless, "b"), "w");
+  AdvanceTo(1500);
+  EXPECT_EQ(Present("abcd"), "a");
+  EXPECT_EQ(Lookup(a_, kPlumless, "a"), "v");
+}
+
+TEST_F(MutateTest, AnUpdateSeesTheChangesBeforeIt) {
+  Write(Mutate({"key: 'a' put: '10'", "key: 'b' put: '20'", "key: 'c' put: '30'"}));
+  EXPECT_EQ(
+      ResultOf(Mutate({"key: 'x' touch: true", "key: 'a' increment: 1", "key: 'a' increment: 1",
+                       "delete_range { end: 'c' }", "key: 'a' touch: true", "key: 'b' increment: 1",
+                       "key: 'c' delete: true", "key: 'c' increment: 2",
+                       "key: 'd' put: '5' expiry { at_millis: 1 }",
+                       "key: 'd' increment: 3 expiry { never: true }",
+                       "key: 'd' put: 'kept' expiry { keep: true }"})),
+      "counters: 11 counters: 12 counters: 1 counters: 2 counters: 3 touched: false touched: "
+      "false");
+  EXPECT_EQ(Present("abcdx"), "bcd");
+  AdvanceTo(1000);
+  EXPECT_EQ(Present("abcdx"), "d");
+}
+
+TEST_F(MutateTest, TouchedValuesNeedReservedMemory) {
+  Write(By(kPlumless, PutCall(0, "a", std::string(kMaxValueBytes, 'v'))));
+  const std::string touch = "key: 'a' touch: true expiry { never: true }";
+  EXPECT_EQ(a_.Do(Mutate({touch, touch})).status.reason(), Reason::kTooLarge);
+  v1::Call call = WithId(Mutate({touch}), 7, 1);
+  call.set_max_result_bytes(kMaxValueBytes - 1);
+  const Status unreserved = a_.Do(call).status;
+  ASSERT_EQ(unreserved.code(), Code::kAborted);
+  call.set_max_result_bytes(static_cast<std::uint32_t>(unreserved.hint().number.value_or(0)));
+  EXPECT_EQ(ResultOf(call), "touched: true");
+}
+
+TEST_F(MutateTest, AnUpdateNeedsItsFormatAndOneShardingKey) {
+  for (const char* change : {"increment: 1", "touch: true"}) {
+    EXPECT_EQ(Shard(Form(kIncrementFormat - 1)).sm->CheckArguments(Mutate({change})).reason(),
+              Reason::kFormatTooOld);
+    EXPECT_EQ(a_.sm->CheckArguments(Keyless(Mutate({change}))).reason(), Reason::kMalformed);
+    EXPECT_EQ(a_.sm->CheckArguments(Mutate({"put: '' string_key: 'buckeroo'", change})).reason(),
+              Reason::kMalformed);
+  }
+}
+
 TEST_F(MutateTest, NoOptionIsIgnored) {
   for (const char* change :
        {"", "delete: false", "space: 'accounts' put: '' expiry { never: true }",
         "put: '' expiry {}", "put: '' expiry { ttl_millis: 0 }",
         "put: '' expiry { at_millis: 1800000000000000 }", "delete: true expiry { keep: true }",
         "key: 'a' delete_range {}", "put: '' previous: 3",
-        "delete_range {} previous: PREVIOUS_FOUND", "space: 'orders' delete_all: true"}) {
+        "delete_range {} previous: PREVIOUS_FOUND", "space: 'orders' delete_all: true",
+        "touch: false", "space: 'accounts' touch: true",
+        "space: 'accounts' increment: 1 expiry { never: true }"}) {
     EXPECT_EQ(a_.sm->CheckArguments(Mutate({change})).code(), Code::kInvalidArgument) << change;
   }
   EXPECT_FALSE(a_.sm->CheckArguments(Mutate({"delete: true", "insert: ''"})).ok());

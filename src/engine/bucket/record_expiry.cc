@@ -62,11 +62,13 @@ std::optional<std::string> WithoutPeriod(const ExpiryFilter& filter, std::uint32
   return store::EncodeExpiringValue({record->value, record->expires_at_millis});
 }
 
+Status SpaceWithoutTtl(std::string_view space) {
+  return InvalidArgument("the space \"" + std::string(space) +
+                         "\" has no TTL. Use a space that was created with `ttl` in spec.spaces");
+}
+
 Status CheckRecordExpiry(const v1::Expiry& expiry, bool has_ttl, std::string_view space) {
-  if (!has_ttl) {
-    return InvalidArgument("the space \"" + std::string(space) +
-                           "\" has no TTL. Use a space that was created with `ttl` in spec.spaces");
-  }
+  if (!has_ttl) return SpaceWithoutTtl(space);
   if (expiry.has_ttl_millis()) {
     if (expiry.ttl_millis() != 0 && expiry.ttl_millis() <= kMaxRecordTtlMillis) return OkStatus();
     return InvalidArgument("a TTL must be between 1 ms and 100 years");

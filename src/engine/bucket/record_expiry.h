@@ -62,6 +62,9 @@ struct ExpiryFilter {
 std::optional<std::string> WithoutPeriod(const ExpiryFilter& filter, std::uint32_t bucket_count,
                                          std::string_view key, std::string_view stored);
 
+// The INVALID_ARGUMENT for an expiry in a space that has no TTL.
+Status SpaceWithoutTtl(std::string_view space);
+
 // INVALID_ARGUMENT if the expiry is out of range, or the space of this name has no TTL.
 Status CheckRecordExpiry(const v1::Expiry& expiry, bool has_ttl, std::string_view space);
 

@@ -30,7 +30,9 @@ Status TooManyShardingKeys() {
 }  // namespace
 
 bool IsCallFailure(const Status& status) {
-  return status.reason() == Reason::kAmbiguousKey || status.reason() == Reason::kTooLarge;
+  const Reason reason = status.reason();
+  return reason == Reason::kAmbiguousKey || reason == Reason::kTooLarge ||
+         reason == Reason::kNotANumber || reason == Reason::kCounterOverflow;
 }
 
 v1::GetResult ToGetResult(std::optional<LiveRecord> record) {

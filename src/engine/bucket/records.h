@@ -45,7 +45,8 @@ inline constexpr std::size_t kMaxKeysOfRoutingValue = 256;
 inline constexpr std::size_t kMaxSearchBytes = std::size_t{32} << 20;
 inline constexpr std::size_t kLookupBytes = 4096;
 
-// Whether a status of Records is the result of the call. Any other means that the store failed.
+// Whether a status of an evaluation is the result of the call. Any other means that the store
+// failed.
 bool IsCallFailure(const Status& status);
 
 // One write or delete of a transaction.
@@ -83,6 +84,9 @@ class Records {
 
   // The record that a call with this store key means, unless it has expired.
   Result<std::optional<LiveRecord>> Get(const std::string& key);
+
+  // A record that expires by this time is absent.
+  UnixTime settled_time() const { return scope_.expiry.settled; }
 
   // Whether this range of keyless store keys has a record, or too many expired ones to tell.
   Result<bool> MayHaveKeyless(const store::KeyRange& range);

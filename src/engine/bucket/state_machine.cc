@@ -171,7 +171,10 @@ Result<std::vector<EntryOutcome>> StateMachine::Impl::Apply(
     if (malformed) {
       outcomes_.back().control = InvalidArgument("a log entry cannot be parsed");
     }
-    if (ends_write.value()) ETALON_RETURN_IF_ERROR(Write());
+    // A touch writes far more than its entry holds, so the size of the group is no bound.
+    constexpr std::size_t kMaxPendingBytes = 16U << 20U;
+    if (ends_write.value() || changes_.batch().bytes() > kMaxPendingBytes)
+      ETALON_RETURN_IF_ERROR(Write());
   }
   ETALON_RETURN_IF_ERROR(Write());
   return std::exchange(outcomes_, {});

@@ -26,6 +26,8 @@ std::string* NewValueOf(v1::Change& change) {
   return change.has_update() ? change.mutable_update() : nullptr;
 }
 
+bool IsUpdate(const v1::Change& change) { return change.has_increment() || change.touch(); }
+
 bool HasUnknownOption(const v1::Change& change) {
   return HasUnknownFields(change) || HasUnknownFields(change.expiry()) ||
          HasUnknownFields(change.delete_range()) || !v1::Previous_IsValid(change.previous());
@@ -33,11 +35,12 @@ bool HasUnknownOption(const v1::Change& change) {
 
 // Rejects the fields that the change's action would ignore.
 Status CheckAction(const v1::Change& change) {
-  if (change.has_put() || change.has_insert() || change.has_update()) return OkStatus();
+  if (change.has_put() || change.has_insert() || change.has_update() || IsUpdate(change))
+    return OkStatus();
   if (!change.delete_() && !change.has_delete_range() && !change.delete_all()) {
     return InvalidArgument(
-        "a change must set put, insert, update or delete_range, or set delete or delete_all to "
-        "true");
+        "a change must set put, insert, update, increment or delete_range, or set delete, "
+        "delete_all or touch to true");
   }
   if (change.has_expiry()) return InvalidArgument("a delete cannot have an expiry");
   if (change.delete_()) return OkStatus();
@@ -75,6 +78,8 @@ class Compiler {
     txn_.ranges.clear();
     txn_.expiring.clear();
     txn_.reports.clear();
+    txn_.updates.clear();
+    txn_.touched_bytes = 0;
     txn_.uses_ttl_space = false;
     txn_.failure = Reason::kConditionFailed;
     txn_.unknown = false;
@@ -175,12 +180,30 @@ class Compiler {
     v1::MutateArgs args;
     ETALON_RETURN_IF_ERROR(Parse(&args));
     if (HasUnknownFields(args)) return UnknownOption();
+    if (std::ranges::any_of(args.changes(), IsUpdate)) ETALON_RETURN_IF_ERROR(AllowUpdates(args));
     ETALON_RETURN_IF_ERROR(AddConditions(args.mutable_conditions()));
     const bool alone = args.conditions().empty() && args.changes_size() == 1;
     for (v1::Change& change : *args.mutable_changes()) {
       ETALON_RETURN_IF_ERROR(AddChange(change, alone));
     }
     return OkStatus();
+  }
+
+  // An update sees the earlier changes of its record. With one sharding key, equal store keys are
+  // the only way for two changes to mean the same record.
+  Status AllowUpdates(const v1::MutateArgs& args) {
+    if (const std::uint32_t format = state_.header().version(); format < kIncrementFormat) {
+      txn_.unknown = true;
+      return NotInFormat("increments and touches", kIncrementFormat, format);
+    }
+    const auto names_owner = [](const v1::Change& change) {
+      return change.sharding_key_case() != v1::Change::SHARDING_KEY_NOT_SET;
+    };
+    if (OwnerOfCall().sharding_key && std::ranges::none_of(args.changes(), names_owner))
+      return OkStatus();
+    return InvalidArgument(
+        "a call with an increment or a touch needs a sharding key, and its changes cannot name "
+        "another");
   }
 
   Status UnknownOption() {
@@ -249,7 +272,22 @@ class Compiler {
     if (goal_ == Goal::kBuild && change.previous() != v1::PREVIOUS_NONE) {
       txn_.reports.push_back({txn_.mutations.size(), change.previous() == v1::PREVIOUS_VALUE});
     }
+    if (IsUpdate(change)) return AddUpdate(change, owner);
     return AddMutation(change.space(), change.key(), owner, NewValueOf(change),
+                       change.has_expiry() ? &change.expiry() : nullptr);
+  }
+
+  Status AddUpdate(const v1::Change& change, const Owner& owner) {
+    if (change.touch()) {
+      ETALON_ASSIGN_OR_RETURN(const SpaceId space, state_.FindSpace(change.space()));
+      if (!HasTtl(space)) return SpaceWithoutTtl(change.space());
+    }
+    if (goal_ == Goal::kBuild) {
+      txn_.updates.push_back({txn_.mutations.size(), std::nullopt});
+      if (change.has_increment()) txn_.updates.back().increment = change.increment();
+    }
+    std::string value;
+    return AddMutation(change.space(), change.key(), owner, &value,
                        change.has_expiry() ? &change.expiry() : nullptr);
   }
 

@@ -34,7 +34,7 @@ struct Txn {
     Test test;
     std::string value;  // kEquals
   };
-  // These three refer to `mutations` by index, so that plain writes do not pay for them.
+  // These refer to `mutations` by index, so that plain writes do not pay for them.
   struct RangeDelete {
     std::size_t before = 0;  // The mutation that follows it.
     RoutingValue value;
@@ -51,11 +51,21 @@ struct Txn {
     std::size_t mutation = 0;
     bool with_value = false;
   };
+  // A put whose value depends on its record.
+  struct Update {
+    std::size_t mutation = 0;
+    std::optional<std::int64_t> increment;  // Without one, it is a touch.
+  };
+
+  bool HasResult() const { return !reports.empty() || !updates.empty(); }
+
   std::vector<Condition> conditions;
   std::vector<Mutation> mutations;
   std::vector<RangeDelete> ranges;
   std::vector<ExpiringPut> expiring;  // Their values have no expiry yet.
   std::vector<Report> reports;        // The previous records that the call returns.
+  std::vector<Update> updates;        // If there are any, all mutations have the same sharding key.
+  std::size_t touched_bytes = 0;      // Of the values that evaluation has copied for touches.
   bool uses_ttl_space = false;
   Reason failure = Reason::kConditionFailed;  // what a failed condition is called
   v1::PutArgs put_args;                       // what Compile parses into

@@ -9,7 +9,8 @@ bool IsRemembered(const Status& status) {
   const Reason reason = status.reason();
   return status.ok() || reason == Reason::kKeyExists || reason == Reason::kKeyNotFound ||
          reason == Reason::kConditionFailed || reason == Reason::kAmbiguousKey ||
-         reason == Reason::kFunctionFailed || reason == Reason::kFunctionLimit;
+         reason == Reason::kFunctionFailed || reason == Reason::kFunctionLimit ||
+         reason == Reason::kNotANumber || reason == Reason::kCounterOverflow;
 }
 
 // A reason that this program does not know: the code decides.
@@ -110,6 +111,8 @@ Verdict Judge(const Status& status) {
     case Reason::kFormatTooOld:
     case Reason::kFunctionFailed:
     case Reason::kFunctionLimit:
+    case Reason::kNotANumber:
+    case Reason::kCounterOverflow:
       return Verdict::kFinal;
     case Reason::kNone:
       break;

@@ -94,7 +94,8 @@ Result<std::optional<std::string>> ResolveKeptExpiries(const v1::Call& call,
                                                        const bucket::StateMachine& state,
                                                        UnixTime now) {
   v1::MutateArgs args;
-  if (!HasKeepAfterAChange(call.args()) || !args.ParseFromString(call.args())) {
+  if (!HasKeepAfterAChange(call.args()) || AnyChange(call.args(), &ChangeView::updates) ||
+      !args.ParseFromString(call.args())) {
     return std::optional<std::string>();
   }
   const bool keyless_call = !state.ShardingKeyOf(call);

@@ -16,7 +16,8 @@ namespace etalon::storage {
 
 // At apply, `keep` means the expiry from before the request. This replaces each `keep` that follows
 // another change of its record with the expiry that this change leaves. Returns the new arguments,
-// or nullopt if none is replaced.
+// or nullopt if none is replaced. A call with an increment or a touch needs none of this, because
+// apply evaluates it in order (bucket::CompleteValues).
 //
 // Fails with INVALID_ARGUMENT if only the stored records can tell whether two changes mean the same
 // record. That takes a call without a sharding key.

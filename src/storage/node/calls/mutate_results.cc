@@ -1,10 +1,9 @@
 #include "storage/node/calls/mutate_results.h"
 
 #include <algorithm>
-#include <string_view>
 
 #include "engine/bucket/request_ids.h"
-#include "proto/elements.h"
+#include "proto/change_view.h"
 #include "proto/functions.h"
 
 namespace etalon::storage {
@@ -17,12 +16,8 @@ static_assert(std::none_of(kBuiltInFunctions.begin(), kBuiltInFunctions.end(),
               "a write that returns values must reserve their memory, as mutate does here");
 
 bool MutateResults::AreRequested(const v1::Call& call) {
-  bool requested = false;
-  ForEachElement(call.args(), v1::MutateArgs::kChangesFieldNumber, [&](std::string_view change) {
-    protozero::pbf_reader fields(change.data(), change.size());
-    requested = requested || fields.next(v1::Change::kPreviousFieldNumber);
-  });
-  return requested;
+  return AnyChange(call.args(), &ChangeView::reads_previous) ||
+         AnyChange(call.args(), &ChangeView::updates);
 }
 
 bool MutateResults::NeedMore(const Status& outcome, CallTicket& ticket) {
@@ -45,7 +40,7 @@ Status MutateResults::Reserve(CallTicket& ticket, const v1::Call& call) {
   }
   if (limit > kSmall) {
     if (!may_reply || reply_bytes_ + limit > kMaxReplyBytes) {
-      return ResourceExhausted("too many large previous values are waiting to be sent. Back off");
+      return ResourceExhausted("too many large previous or touched values are in flight. Back off");
     }
     ETALON_ASSIGN_OR_RETURN(ticket.reserved_bytes, budget_.ReserveResult(call, limit));
     ticket.reply_bytes = static_cast<std::uint32_t>(limit);

@@ -1,4 +1,4 @@
-// Bounds the memory of the previous values that calls of mutate return, on a leader.
+// Bounds the memory of what calls of mutate return, and of the values that they touch, on a leader.
 //
 // Their size is known only at apply. So the leader reserves an estimate and logs it as
 // Call.max_result_bytes. A call that needs more changes nothing, and is proposed again.
@@ -24,7 +24,7 @@ class MutateResults {
   // The references must outlive the instance.
   MutateResults(const CallHost& host, RequestBudget& budget) : host_(host), budget_(budget) {}
 
-  // Whether a change of this mutate sets `previous`.
+  // Whether a change of this mutate sets `previous`, or is an increment or a touch.
   static bool AreRequested(const v1::Call& call);
   // Whether the outcome says that the call needs a larger reservation. The ticket keeps its size.
   static bool NeedMore(const Status& outcome, CallTicket& ticket);
