@@ -168,6 +168,10 @@ Expiry ExpiryOf(const api::Expiry& expiry) {
   return Expiry::At(std::chrono::sys_time<milliseconds>(milliseconds(expiry.at_millis())));
 }
 
+std::optional<Expiry> ExpiryOf(const api::Change& change) {
+  return change.has_expiry() ? std::optional(ExpiryOf(change.expiry())) : std::nullopt;
+}
+
 etalon::client::KeyRange RangeOf(const api::KeyRange& range) {
   return {range.start(), range.end(), range.prefix()};
 }
@@ -191,6 +195,19 @@ Result<api::MutateResponse> Written(const Result<T>& result) {
   return response;
 }
 
+// `T` is the result of an increment or of a touch.
+template <class T>
+Result<api::MutateResponse> Updated(const Result<T>& result) {
+  if (!result.ok()) return result.error();
+  api::MutateResponse response;
+  if constexpr (std::same_as<T, bool>) {
+    response.add_touched(*result);
+  } else {
+    response.add_counters(*result);
+  }
+  return response;
+}
+
 Result<api::MutateResponse> Change(Client& client, const api::MutateRequest& request,
                                    const CallOptions& options) {
   if (request.changes_size() != 1) return BadInput("the op 'change' takes one change");
@@ -208,8 +225,11 @@ Result<api::MutateResponse> Change(Client& client, const api::MutateRequest& req
     return get ? Written(client.GetAndDelete(owner, space, key, options))
                : Written(client.Delete(owner, space, key, options));
   }
-  std::optional<Expiry> expiry;
-  if (change.has_expiry()) expiry = ExpiryOf(change.expiry());
+  const std::optional<Expiry> expiry = ExpiryOf(change);
+  if (change.has_increment()) {
+    return Updated(client.Increment(owner, space, key, change.increment(), expiry, options));
+  }
+  if (change.touch()) return Updated(client.Touch(owner, space, key, expiry, options));
   if (get) return Written(client.GetAndPut(owner, space, key, change.put(), expiry, options));
   const auto write = [&](const auto&... rest) {
     if (change.has_insert()) return client.Insert(owner, space, key, change.insert(), rest...);
@@ -238,13 +258,17 @@ Result<api::MutateResponse> Mutate(Client& client, const api::MutateRequest& req
       txn.DeleteRange(change.space(), RangeOf(change.delete_range()));
     } else if (change.delete_()) {
       txn.Delete(change.space(), change.key());
+    } else if (change.has_increment()) {
+      txn.Increment(change.space(), change.key(), change.increment(), ExpiryOf(change));
+    } else if (change.touch()) {
+      txn.Touch(change.space(), change.key(), ExpiryOf(change));
     } else if (change.has_expiry()) {
       txn.Put(change.space(), change.key(), change.put(), ExpiryOf(change.expiry()));
     } else {
       txn.Put(change.space(), change.key(), change.put());
     }
   }
-  return Written(client.Txn(txn, options));
+  return client.Mutate(txn, options);
 }
 
 Result<api::GetResponse> GetRecord(Client& client, const api::GetRequest& request,

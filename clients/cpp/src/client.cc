@@ -281,6 +281,39 @@ Status Client::DeleteAll(const ShardingKey& sharding_key, const CallOptions& opt
   return Txn(Transaction(sharding_key).DeleteAll(), options);
 }
 
+Result<std::int64_t> Client::Increment(const ShardingKey& sharding_key, std::string space,
+                                       std::string key, std::int64_t by,
+                                       const std::optional<Expiry>& expiry,
+                                       const CallOptions& options) {
+  const auto result = Mutate(
+      Transaction(sharding_key).Increment(std::move(space), std::move(key), by, expiry), options);
+  if (!result.ok()) return result.error();
+  return result->counters(0);
+}
+
+Result<bool> Client::Touch(const ShardingKey& sharding_key, std::string space, std::string key,
+                           const std::optional<Expiry>& expiry, const CallOptions& options) {
+  const auto result =
+      Mutate(Transaction(sharding_key).Touch(std::move(space), std::move(key), expiry), options);
+  if (!result.ok()) return result.error();
+  return result->touched(0);
+}
+
+Result<api::v1::MutateResponse> Client::Mutate(const Transaction& transaction,
+                                               const CallOptions& options) {
+  Result<api::v1::Request> request = transaction.ToRequest();
+  if (!request.ok()) return request.error();
+  const auto& changes = request->mutate().changes();
+  const auto increments = std::ranges::count_if(changes, &api::v1::Change::has_increment);
+  const auto touches = std::ranges::count_if(changes, &api::v1::Change::has_touch);
+  Result<api::v1::Response> response = Execute(*std::move(request), options);
+  if (!response.ok()) return response.error();
+  api::v1::MutateResponse& result = *response->mutable_mutate();
+  if (result.counters_size() != increments || result.touched_size() != touches)
+    return internal::MismatchError();
+  return std::move(result);
+}
+
 Result<api::v1::ScanPageResponse> Client::ScanPage(const ShardingKey& sharding_key,
                                                    std::string space, const RangeOptions& scan,
                                                    const CallOptions& options) {

@@ -18,7 +18,7 @@ struct KnownType {
   std::string_view reason;  // Empty if the code selects the type.
 };
 
-constexpr std::array<KnownType, 16> kKnownTypes = {{
+constexpr std::array<KnownType, 18> kKnownTypes = {{
     {ErrorType::kKeyExists, "KeyExists", "KEY_EXISTS"},
     {ErrorType::kKeyNotFound, "KeyNotFound", "KEY_NOT_FOUND"},
     {ErrorType::kConditionFailed, "ConditionFailed", "CONDITION_FAILED"},
@@ -31,6 +31,8 @@ constexpr std::array<KnownType, 16> kKnownTypes = {{
     {ErrorType::kCursorExpired, "CursorExpired", "CURSOR_EXPIRED"},
     {ErrorType::kHistoryChanged, "HistoryChanged", "HISTORY_CHANGED"},
     {ErrorType::kChangesDisabled, "ChangesDisabled", "CHANGES_DISABLED"},
+    {ErrorType::kNotANumber, "NotANumber", "NOT_A_NUMBER"},
+    {ErrorType::kCounterOverflow, "CounterOverflow", "COUNTER_OVERFLOW"},
     {ErrorType::kInvalidArgument, "InvalidArgument", ""},
     {ErrorType::kDeadlineExceeded, "DeadlineExceeded", ""},
     {ErrorType::kUnauthenticated, "Unauthenticated", ""},

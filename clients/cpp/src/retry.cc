@@ -16,7 +16,8 @@ namespace {
 bool IsDefinitive(ErrorType type) {
   return type == ErrorType::kKeyExists || type == ErrorType::kKeyNotFound ||
          type == ErrorType::kConditionFailed || type == ErrorType::kFunctionFailed ||
-         type == ErrorType::kFunctionLimit;
+         type == ErrorType::kFunctionLimit || type == ErrorType::kNotANumber ||
+         type == ErrorType::kCounterOverflow;
 }
 
 // Whether the same request may have succeeded at another time.

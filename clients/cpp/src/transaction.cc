@@ -62,6 +62,22 @@ Transaction& Transaction::DeleteAll() {
   return *this;
 }
 
+Transaction& Transaction::Increment(std::string space, std::string key, std::int64_t by,
+                                    const std::optional<Expiry>& expiry) {
+  api::v1::Change* change = Named(AddChange(), std::move(space), std::move(key));
+  change->set_increment(by);
+  if (expiry) *change->mutable_expiry() = expiry->proto();
+  return *this;
+}
+
+Transaction& Transaction::Touch(std::string space, std::string key,
+                                const std::optional<Expiry>& expiry) {
+  api::v1::Change* change = Named(AddChange(), std::move(space), std::move(key));
+  change->set_touch(true);
+  if (expiry) *change->mutable_expiry() = expiry->proto();
+  return *this;
+}
+
 Result<api::v1::Request> Transaction::ToRequest() const {
   if (unbounded_delete_) {
     return internal::MakeError(

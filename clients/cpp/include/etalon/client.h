@@ -127,6 +127,23 @@ class Client {
                                         const RangeOptions& scan = {},
                                         const CallOptions& options = {});
 
+  // The next three methods need version 0.4.0.
+
+  // Adds `by` to a decimal counter and returns the sum. A missing record counts as 0 and gets
+  // `expiry`, while an existing one keeps its own. Fails with kNotANumber or kCounterOverflow. It
+  // needs the Read grant.
+  Result<std::int64_t> Increment(const ShardingKey& sharding_key, std::string space,
+                                 std::string key, std::int64_t by = 1,
+                                 const std::optional<Expiry>& expiry = std::nullopt,
+                                 const CallOptions& options = {});
+  // Sets a record's expiry, by default to the TTL of its space. Returns whether the record exists.
+  Result<bool> Touch(const ShardingKey& sharding_key, std::string space, std::string key,
+                     const std::optional<Expiry>& expiry = std::nullopt,
+                     const CallOptions& options = {});
+  // Like Txn, and returns the results of the transaction's increments and touches.
+  Result<api::v1::MutateResponse> Mutate(const Transaction& transaction,
+                                         const CallOptions& options = {});
+
   // Runs the stored function "module.function" and returns its result as JSON.
   Result<std::string> Call(const ShardingKey& sharding_key, std::string function,
                            std::string args_json = {}, const CallOptions& options = {});

@@ -91,6 +91,11 @@ class Transaction {
   Transaction& Put(std::string space, std::string key, std::string value, const Expiry& expiry);
   Transaction& DeleteRange(std::string space, const KeyRange& range);
   Transaction& DeleteAll();
+  // These two need version 0.4.0. Client::Mutate returns their results.
+  Transaction& Increment(std::string space, std::string key, std::int64_t by = 1,
+                         const std::optional<Expiry>& expiry = std::nullopt);
+  Transaction& Touch(std::string space, std::string key,
+                     const std::optional<Expiry>& expiry = std::nullopt);
 
   // The request for Client::Submit. Fails with kInvalidArgument for a range without bounds.
   Result<api::v1::Request> ToRequest() const;

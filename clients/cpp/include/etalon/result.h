@@ -30,6 +30,8 @@ enum class ErrorType {
   kCursorExpired,     // The changes after a watch's token are no longer kept.
   kHistoryChanged,    // Records have changed without events, for example by a recovery.
   kChangesDisabled,   // The collection has no change feed. spec.changes turns it on.
+  kNotANumber,        // An increment found a value that is no decimal 64-bit integer.
+  kCounterOverflow,   // The result of an increment would not fit into 64 bits.
 };
 
 // "KeyExists", or "Error" for kOther.
