@@ -67,6 +67,12 @@ Status Put(Target& target, Format format, const v1::Target& key, const std::stri
            const WriteOptions& options);
 Status Delete(Target& target, Format format, const v1::Target& key, const std::string& space,
               const std::string& record, const WriteOptions& options);
+// These two use only the expiry of `options`. Touch fails with NOT_FOUND if there is no such
+// record.
+Status Increment(Target& target, Format format, const v1::Target& key, const std::string& space,
+                 const std::string& record, std::int64_t by, const WriteOptions& options);
+Status Touch(Target& target, Format format, const v1::Target& key, const std::string& space,
+             const std::string& record, const WriteOptions& options);
 // `args` is the JSON form of the function's argument message; the answer is that of its result.
 // A stored function takes and returns any JSON.
 Status Call(Target& target, const v1::Target& key, const std::string& function,

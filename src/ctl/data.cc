@@ -87,6 +87,21 @@ Status RunWrite(Target& target, Format format, const api::v1::Request& request,
   return OkStatus();
 }
 
+// `change` is an increment or a touch.
+Result<api::v1::MutateResponse> RunUpdate(Target& target, const v1::Target& key,
+                                          const std::string& space, const std::string& record,
+                                          api::v1::Change change, const WriteOptions& options) {
+  change.set_space(space);
+  change.set_key(record);
+  if (options.expiry) *change.mutable_expiry() = *options.expiry;
+  ETALON_ASSIGN_OR_RETURN(const api::v1::Response response,
+                          RunTyped(target, ChangeRequest(ToShardingKey(key), change)));
+  const api::v1::MutateResponse& result = response.mutate();
+  if ((change.touch() ? result.touched_size() : result.counters_size()) != 1)
+    return Internal("cannot parse the router's response");
+  return result;
+}
+
 }  // namespace
 
 Result<v1::Target> ParseKey(Target& target, const std::string& text) {
@@ -167,6 +182,31 @@ Status Delete(Target& target, Format format, const v1::Target& key, const std::s
   api::v1::Request request;
   NameRecord(key, space, record, request.mutable_delete_());
   return RunWrite(target, format, request, space, record, options);
+}
+
+Status Increment(Target& target, Format format, const v1::Target& key, const std::string& space,
+                 const std::string& record, std::int64_t by, const WriteOptions& options) {
+  api::v1::Change change;
+  change.set_increment(by);
+  ETALON_ASSIGN_OR_RETURN(const auto result,
+                          RunUpdate(target, key, space, record, change, options));
+  // As text, like the value that get prints: many JSON parsers round 64-bit numbers.
+  const std::string counter = std::to_string(result.counters(0));
+  nlohmann::json json = KeyJson(space, record);
+  json["value"] = counter;
+  PrintResult(format, counter, json);
+  return OkStatus();
+}
+
+Status Touch(Target& target, Format format, const v1::Target& key, const std::string& space,
+             const std::string& record, const WriteOptions& options) {
+  api::v1::Change change;
+  change.set_touch(true);
+  ETALON_ASSIGN_OR_RETURN(const auto result,
+                          RunUpdate(target, key, space, record, change, options));
+  if (!result.touched(0)) return RecordNotFound(space, record);
+  if (format == Format::kJson) PrintJson(KeyJson(space, record));
+  return OkStatus();
 }
 
 Status Call(Target& target, const v1::Target& key, const std::string& function,

@@ -45,6 +45,7 @@ struct Flags {
   KubectlOptions kubernetes;
   GetOptions get;
   WriteOptions write;
+  std::int64_t increment = 1;
   ScanOptions scan;
   DeleteRangeOptions delete_range;
   ImportOptions import;
@@ -241,6 +242,24 @@ CLI::Option* AddPurgeWaitOption(CLI::App* sub, Flags* f) {
 }
 
 // `with_key` passes the parsed sharding key to a command's function.
+void AddUpdateCommands(const auto& add, const auto& with_key, Flags& f) {
+  CLI::App* increment =
+      add("increment", "Add to a decimal counter and print it; only a new counter gets the expiry",
+          with_key([&f](Target& t, Format o, const v1::Target& k) {
+            return Increment(t, o, k, f.space, f.record, f.increment, f.write);
+          }));
+  CLI::App* touch = add("touch", "Set a record's expiry; fail if it does not exist",
+                        with_key([&f](Target& t, Format o, const v1::Target& k) {
+                          return Touch(t, o, k, f.space, f.record, f.write);
+                        }));
+  AddIncrementOption(increment, &f.increment);
+  for (CLI::App* sub : {increment, touch}) {
+    AddRecordArguments(sub, &f);
+    sub->get_option("shard-key")->description("Sharding key");
+    AddExpiryOptions(sub, &f.write);
+  }
+}
+
 void AddDeleteCommands(const auto& add, const auto& with_key, Flags& f) {
   CLI::App* one =
       add("delete", "Delete a record", with_key([&f](Target& t, Format o, const v1::Target& k) {
@@ -451,6 +470,7 @@ int main(int argc, char** argv) {
       if (value->empty() && f.file.empty()) throw CLI::RequiredError("value or --file");
     });
   }
+  AddUpdateCommands(add, with_key, f);
   AddDeleteCommands(add, with_key, f);
   auto* scan = add("scan", "List the records of a sharding key or of a bucket",
                    with_key([&](Target& t, Format o, const v1::Target& k) {

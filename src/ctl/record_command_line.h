@@ -3,6 +3,7 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -37,7 +38,7 @@ inline CLI::Option* AddTtlOption(CLI::App* sub, const char* about,
       ->each(parse);
 }
 
-inline void AddWriteOptions(CLI::App* sub, WriteOptions* options) {
+inline void AddExpiryOptions(CLI::App* sub, WriteOptions* options) {
   CLI::Option* ttl = AddTtlOption(
       sub, "Expire after this time, such as 90s, 30m or 7d (default: that of the space)",
       &options->expiry);
@@ -48,8 +49,26 @@ inline void AddWriteOptions(CLI::App* sub, WriteOptions* options) {
         options->expiry = ExpiryAt(ValidMillis(ParseExpiry(at)));
       })
       ->excludes(ttl);
+}
+
+inline void AddWriteOptions(CLI::App* sub, WriteOptions* options) {
+  AddExpiryOptions(sub, options);
   if (sub->get_name() != "insert")
     sub->add_flag("--previous", options->previous, "Print the previous value");
+}
+
+// CLI11's own conversion would read 010 as octal, and limit a number that is out of range.
+inline void AddIncrementOption(CLI::App* sub, std::int64_t* by) {
+  sub->add_option("--by")
+      ->description("What to add; may be negative (default: 1)")
+      ->type_name("INTEGER")
+      ->each([by](const std::string& text) {
+        const char* const end = text.data() + text.size();
+        const auto [parsed, error] = std::from_chars(
+            text.data() + (text.starts_with('+') && !text.starts_with("+-") ? 1 : 0), end, *by);
+        if (error != std::errc() || parsed != end)
+          throw CLI::ValidationError("must be a decimal 64-bit integer");
+      });
 }
 
 inline void AddRangeOptions(CLI::App* sub, api::v1::KeyRange* range) {
