@@ -108,6 +108,32 @@ ExpectedRecords::Record ExpectedRecords::Written(const v1::Change& change, const
   return {change.put(), std::min(old->earliest, earliest), std::max(old->latest, latest)};
 }
 
+void ExpectedRecords::OnIncrement(const v1::Change& change, std::int64_t counter,
+                                  const CallTime& time, std::map<Key, Record>* records) {
+  const Key key(change.space(), change.key());
+  const auto old = records->find(key);
+  if (old == records->end() || old->second.value != std::to_string(counter - change.increment())) {
+    if (counter != change.increment() ||
+        (old != records->end() && !old->second.maybe_born_expired)) {
+      Fail(key, "has a wrong count");
+    }
+    (*records)[key] = Written(change, nullptr, time);
+  }
+  (*records)[key].value = std::to_string(counter);
+}
+
+void ExpectedRecords::OnTouch(const v1::Change& change, bool found, const CallTime& time,
+                              std::map<Key, Record>* records) {
+  const Key key(change.space(), change.key());
+  auto old = records->extract(key);
+  if (found ? old.empty() : !old.empty() && !old.mapped().maybe_born_expired) {
+    return Fail(key, found ? "is touched, although it does not exist" : "is missed by a touch");
+  }
+  if (!found) return;
+  old.mapped().maybe_born_expired = false;
+  ((*records)[key] = Written(change, &old.mapped(), time)).value = old.mapped().value;
+}
+
 void ExpectedRecords::OnMutate(const v1::MutateArgs& args, const v1::MutateResult& result,
                                const CallTime& time) {
   int reported = 0;
@@ -120,8 +146,16 @@ void ExpectedRecords::OnMutate(const v1::MutateArgs& args, const v1::MutateResul
   }
   std::map<Key, Record> next = records_;
   for (auto& [key, record] : next) record.maybe_born_expired = false;
+  auto counter = result.counters().begin();
+  auto touched = result.touched().begin();
   for (const v1::Change& change : args.changes()) {
     const Key key(change.space(), change.key());
+    if (change.has_increment() ? counter == result.counters().end()
+                               : change.touch() && touched == result.touched().end()) {
+      return Fail(key, "has no result for its increment or touch");
+    }
+    if (change.has_increment()) OnIncrement(change, *counter++, time, &next);
+    if (change.touch()) OnTouch(change, *touched++, time, &next);
     if (change.has_put()) {
       const auto old = next.find(key);
       next[key] = Written(change, old == next.end() ? nullptr : &old->second, time);

@@ -40,7 +40,7 @@ class ExpectedRecords {
   // `after` is the last key of the earlier pages.
   void OnPage(const v1::PageArgs& args, std::optional<std::string> after,
               const v1::PageResult& page, const CallTime& time);
-  // A change that keeps an expiry must ask for its previous record.
+  // An increment, a touch and a change that keeps an expiry must ask for its previous record.
   void OnMutate(const v1::MutateArgs& args, const v1::MutateResult& result, const CallTime& time);
 
   // A concurrent read of all logins. `before` is what LoginValues returned when it was sent.
@@ -70,6 +70,11 @@ class ExpectedRecords {
 
   // `old` is the record that the change replaces, or null.
   static Record Written(const v1::Change& change, const Record* old, const CallTime& time);
+  // Each checks the result of the change against `records`, and applies the change to them.
+  void OnIncrement(const v1::Change& change, std::int64_t counter, const CallTime& time,
+                   std::map<Key, Record>* records);
+  void OnTouch(const v1::Change& change, bool found, const CallTime& time,
+               std::map<Key, Record>* records);
   void CheckLive(const Key& key, const std::string& value, std::uint64_t expiry,
                  const CallTime& time);
   void Fail(const Key& key, const std::string& what);

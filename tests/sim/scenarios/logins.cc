@@ -1,5 +1,6 @@
 // Records that expire and ranges that are deleted, while buckets move and everything fails. The
 // scenario `ttl` adds wrong wall clocks and a split, and `ranges` adds slow copies and new leaders.
+// `counters` is `ttl` with increments and touches.
 
 #include "sim/workloads/logins.h"
 
@@ -110,9 +111,7 @@ Outcome ConcludeLogins(CheckedRun& run, Chaos& chaos, const Logins& logins) {
                     std::to_string(logins.expired()) + " expired");
 }
 
-}  // namespace
-
-Outcome RunTtl(SimWorld& world) {
+Outcome RunExpiringLogins(SimWorld& world, bool updates) {
   const auto clocks = static_cast<WallClocks>(world.seed() % 4);
   const bool calm = world.seed() % 3 == 1;
   ClusterOptions options;
@@ -135,6 +134,7 @@ Outcome RunTtl(SimWorld& world) {
   Chaos chaos(cluster, seconds(1));
   Logins::Options load = ClockTolerances(cluster, chaos, clocks, calm);
   load.login_percent = 85;
+  load.updates = updates;
   Logins logins(cluster, load);
   CheckedRun run(cluster);
   AddLogins(run, logins);
@@ -153,6 +153,12 @@ Outcome RunTtl(SimWorld& world) {
   }
   return ConcludeLogins(run, chaos, logins);
 }
+
+}  // namespace
+
+Outcome RunTtl(SimWorld& world) { return RunExpiringLogins(world, /*updates=*/false); }
+
+Outcome RunCounters(SimWorld& world) { return RunExpiringLogins(world, /*updates=*/true); }
 
 Outcome RunRanges(SimWorld& world) {
   Random& random = world.random();

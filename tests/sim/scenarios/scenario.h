@@ -62,6 +62,7 @@ Outcome RunTraffic(SimWorld& world);
 Outcome RunCopy(SimWorld& world);
 Outcome RunTables(SimWorld& world);
 Outcome RunTtl(SimWorld& world);
+Outcome RunCounters(SimWorld& world);
 Outcome RunRanges(SimWorld& world);
 Outcome RunDrop(SimWorld& world);
 Outcome RunFeed(SimWorld& world);

@@ -50,6 +50,8 @@ const std::vector<Scenario>& Scenarios() {
       {"tables", "buckets move as table files while everything fails", 5, 0, nullptr, RunTables},
       {"ttl", "records expire and are renewed during moves and a split; wall clocks are wrong", 8,
        0, nullptr, RunTtl},
+      {"counters", "increments and touches during moves and a split; wall clocks are wrong", 4, 0,
+       nullptr, RunCounters},
       {"ranges", "range deletes and pages during slow copies, while everything fails", 5, 0,
        nullptr, RunRanges},
       {"drop", "a space is dropped while buckets move and everything fails", 5, 0, nullptr,

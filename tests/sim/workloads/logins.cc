@@ -149,7 +149,27 @@ void Logins::AddAnyExpiry(v1::Change* change) {
   }
 }
 
+// Counters have keys of their own, so that they always hold a number.
+v1::Change Logins::AnyUpdate() {
+  v1::Change change;
+  change.set_previous(v1::PREVIOUS_FOUND);
+  const bool counter = random_.Chance(2, 3);
+  change.set_key(counter ? "counter" + AnyKey(1) : AnyKey(options_.key_bytes));
+  if (counter && random_.Chance(4, 5)) {
+    change.set_space(AnySpace());
+    // Large random steps make each value of a counter a new one.
+    change.set_increment(static_cast<std::int64_t>(random_.Next() >> 20U) -
+                         (std::int64_t{1} << 43));
+  } else {
+    change.set_space(kLoginSpace);
+    change.set_touch(true);
+  }
+  if (change.space() == kLoginSpace) AddAnyExpiry(&change);
+  return change;
+}
+
 v1::Change Logins::AnyChange() {
+  if (options_.updates && random_.Chance(1, 2)) return AnyUpdate();
   v1::Change change;
   const std::uint64_t kind = random_.Below(150);
   if (kind == 0) {

@@ -23,6 +23,7 @@ class Logins final : public Workload {
   struct Options {
     std::uint64_t key_bytes = 2;      // At most.
     std::uint64_t login_percent = 0;  // The other records have no TTL.
+    bool updates = false;             // Whether some changes are increments and touches.
     // How far the times of a shard may differ from the world's. See CallTime.
     Duration time_lag{};
     Duration base_lag{};
@@ -70,6 +71,7 @@ class Logins final : public Workload {
   std::string AnyKey(std::uint64_t max_bytes);
   v1::KeyRange AnyRange();
   v1::Change AnyChange();
+  v1::Change AnyUpdate();
   void AddAnyExpiry(v1::Change* change);
   std::string NewValue();
 
