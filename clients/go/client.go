@@ -175,14 +175,7 @@ func (c *Client) Delete(ctx context.Context, shardingKey ShardingKey, space, key
 // Txn applies the mutations to the records of one sharding key atomically, if all conditions hold.
 // Otherwise it fails with [ErrConditionFailed], and [Error.Condition] is the index of the condition.
 func (c *Client) Txn(ctx context.Context, shardingKey ShardingKey, conditions []Condition, mutations []Mutation, options ...CallOption) error {
-	retry := c.newRetry(ctx)
-	txn := &storepb.TxnRequest{ShardingKey: shardingKey.proto(), RequestId: retry.write(shardingKey, options)}
-	for _, condition := range conditions {
-		txn.Conditions = append(txn.Conditions, condition.proto)
-	}
-	request, invalid := withMutations(txn, mutations)
-	retry.invalid = cmp.Or(retry.invalid, invalid)
-	_, err := c.do(&retry, request)
+	_, err := c.Mutate(ctx, shardingKey, conditions, mutations, options...)
 	return err
 }
 

@@ -24,6 +24,11 @@ var (
 	ErrInvalidArgument = errors.New("etalon: invalid argument")
 	ErrClosed          = errors.New("etalon: the client is closed")
 
+	// ErrNotANumber means that an increment found a value that is no decimal 64-bit integer.
+	ErrNotANumber = errors.New("etalon: the value is not a number")
+	// ErrCounterOverflow means that the result of an increment would not fit into 64 bits.
+	ErrCounterOverflow = errors.New("etalon: the counter would overflow")
+
 	// ErrUnauthenticated means that the routers require credentials, or reject those in the Secret.
 	ErrUnauthenticated = errors.New("etalon: unauthenticated")
 	// ErrPermissionDenied means that the user lacks a grant that the call needs.
@@ -62,6 +67,8 @@ var kindOfReason = map[string]error{
 	"UNKNOWN_FUNCTION":   ErrUnknownFunction,
 	"UNKNOWN_SPACE":      ErrUnknownSpace,
 	"TOO_LARGE":          ErrTooLarge,
+	"NOT_A_NUMBER":       ErrNotANumber,
+	"COUNTER_OVERFLOW":   ErrCounterOverflow,
 	"CURSOR_EXPIRED":     ErrCursorExpired,
 	"HISTORY_CHANGED":    ErrHistoryChanged,
 	"CHANGES_DISABLED":   ErrChangesDisabled,
@@ -191,7 +198,7 @@ func (e *Error) inconclusive() bool {
 // first, so such a result also holds for all earlier attempts.
 func (e *Error) definitive() bool {
 	switch e.kind {
-	case ErrKeyExists, ErrKeyNotFound, ErrConditionFailed, ErrFunctionFailed, ErrFunctionLimit:
+	case ErrKeyExists, ErrKeyNotFound, ErrConditionFailed, ErrFunctionFailed, ErrFunctionLimit, ErrNotANumber, ErrCounterOverflow:
 		return true
 	}
 	return false

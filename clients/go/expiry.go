@@ -40,7 +40,7 @@ func KeepTTL() Expiry {
 	return Expiry{proto: &storepb.Expiry{When: &storepb.Expiry_Keep{Keep: true}}}
 }
 
-// WithExpiry sets the expiry for Put, Insert, Update and GetAndPut. Other methods reject it.
+// WithExpiry sets the expiry for Put, Insert, Update, GetAndPut, Increment and Touch. Other methods reject it.
 func WithExpiry(expiry Expiry) CallOption {
 	return func(o *callOptions) { o.expiry, o.groups = expiry, o.groups|expiryOptions }
 }

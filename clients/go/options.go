@@ -93,7 +93,7 @@ const (
 func (o *callOptions) check(allowed optionGroups) *Error {
 	switch misplaced := o.groups &^ allowed; {
 	case misplaced&expiryOptions != 0:
-		return invalidArgument("WithTTL and WithExpiry apply only to Put, Insert, Update and GetAndPut: in a transaction, use PutExpiring")
+		return invalidArgument("WithTTL and WithExpiry apply only to Put, Insert, Update, GetAndPut, Increment and Touch: in a transaction, use PutExpiring")
 	case misplaced&scanOptions != 0:
 		return invalidArgument("WithPrefix, Reverse and KeysOnly apply only to scans")
 	case misplaced&bucketOptions != 0 && allowed&scanOptions != 0:

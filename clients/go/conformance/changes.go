@@ -33,6 +33,12 @@ func change(ctx context.Context, client caller, r *storepb.MutateRequest) (proto
 			return previous(nil, found, err)
 		}
 		return none, client.Delete(ctx, owner, c.Space, key, id)
+	case *storepb.Change_Increment:
+		counter, err := client.Increment(ctx, owner, c.Space, key, action.Increment, id, expiry)
+		return &storepb.MutateResponse{Counters: []int64{counter}}, err
+	case *storepb.Change_Touch:
+		found, err := client.Touch(ctx, owner, c.Space, key, id, expiry)
+		return &storepb.MutateResponse{Touched: []bool{found}}, err
 	case *storepb.Change_DeleteRange:
 		return none, client.DeleteRange(ctx, owner, c.Space, keysOf(action.DeleteRange), id)
 	case *storepb.Change_DeleteAll:
@@ -49,13 +55,18 @@ func mutate(ctx context.Context, client caller, r *storepb.MutateRequest) (proto
 			mutations[i] = etalon.PutExpiring(c.Space, string(c.Key), action.Put, expiryOf(c.Expiry))
 		case *storepb.Change_Delete:
 			mutations[i] = etalon.Delete(c.Space, string(c.Key))
+		case *storepb.Change_Increment:
+			mutations[i] = etalon.Increment(c.Space, string(c.Key), action.Increment, expiryOf(c.Expiry))
+		case *storepb.Change_Touch:
+			mutations[i] = etalon.Touch(c.Space, string(c.Key), expiryOf(c.Expiry))
 		case *storepb.Change_DeleteRange:
 			mutations[i] = etalon.DeleteRange(c.Space, keysOf(action.DeleteRange))
 		case *storepb.Change_DeleteAll:
 			mutations[i] = etalon.DeleteAll()
 		}
 	}
-	return &storepb.MutateResponse{}, client.Txn(ctx, keyOf(r.ShardingKey), conditionsOf(r.Conditions), mutations, client.withID(r.RequestId))
+	results, err := client.Mutate(ctx, keyOf(r.ShardingKey), conditionsOf(r.Conditions), mutations, client.withID(r.RequestId))
+	return &storepb.MutateResponse{Counters: results.Counters, Touched: results.Touched}, err
 }
 
 func previous(value []byte, found bool, err error) (proto.Message, error) {

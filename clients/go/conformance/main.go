@@ -56,6 +56,8 @@ var typeNames = map[error]string{
 	etalon.ErrFunctionLimit:    "FunctionLimit",
 	etalon.ErrUnknownFunction:  "UnknownFunction",
 	etalon.ErrUnknownSpace:     "UnknownSpace",
+	etalon.ErrNotANumber:       "NotANumber",
+	etalon.ErrCounterOverflow:  "CounterOverflow",
 	etalon.ErrTooLarge:         "TooLarge",
 	etalon.ErrInvalidArgument:  "InvalidArgument",
 	etalon.ErrUnauthenticated:  "Unauthenticated",

@@ -1231,9 +1231,11 @@ type Change struct {
 	//	*Change_Delete
 	//	*Change_DeleteRange
 	//	*Change_DeleteAll
+	//	*Change_Increment
+	//	*Change_Touch
 	Action        isChange_Action `protobuf_oneof:"action"`
-	Expiry        *Expiry         `protobuf:"bytes,9,opt,name=expiry,proto3" json:"expiry,omitempty"`                                   // For put, insert and update. Absent: the space's default.
-	Previous      Previous        `protobuf:"varint,10,opt,name=previous,proto3,enum=etalon.api.v1.Previous" json:"previous,omitempty"` // For put, insert, update and delete.
+	Expiry        *Expiry         `protobuf:"bytes,9,opt,name=expiry,proto3" json:"expiry,omitempty"`                                   // For put, insert, update, touch, and a counter that increment creates. Absent: the space's default.
+	Previous      Previous        `protobuf:"varint,10,opt,name=previous,proto3,enum=etalon.api.v1.Previous" json:"previous,omitempty"` // For all but delete_range and delete_all.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1343,6 +1345,24 @@ func (x *Change) GetDeleteAll() bool {
 	return false
 }
 
+func (x *Change) GetIncrement() int64 {
+	if x != nil {
+		if x, ok := x.Action.(*Change_Increment); ok {
+			return x.Increment
+		}
+	}
+	return 0
+}
+
+func (x *Change) GetTouch() bool {
+	if x != nil {
+		if x, ok := x.Action.(*Change_Touch); ok {
+			return x.Touch
+		}
+	}
+	return false
+}
+
 func (x *Change) GetExpiry() *Expiry {
 	if x != nil {
 		return x.Expiry
@@ -1385,6 +1405,14 @@ type Change_DeleteAll struct {
 	DeleteAll bool `protobuf:"varint,8,opt,name=delete_all,json=deleteAll,proto3,oneof"` // Deletes the sharding key's records in all spaces. It must be true.
 }
 
+type Change_Increment struct {
+	Increment int64 `protobuf:"zigzag64,13,opt,name=increment,proto3,oneof"` // Adds this to a decimal 64-bit counter, which is 0 if it is missing. It needs the Read grant.
+}
+
+type Change_Touch struct {
+	Touch bool `protobuf:"varint,14,opt,name=touch,proto3,oneof"` // Sets the expiry of the record if it exists. It must be true.
+}
+
 func (*Change_Put) isChange_Action() {}
 
 func (*Change_Insert) isChange_Action() {}
@@ -1396,6 +1424,10 @@ func (*Change_Delete) isChange_Action() {}
 func (*Change_DeleteRange) isChange_Action() {}
 
 func (*Change_DeleteAll) isChange_Action() {}
+
+func (*Change_Increment) isChange_Action() {}
+
+func (*Change_Touch) isChange_Action() {}
 
 // The request of Mutate.
 type MutateRequest struct {
@@ -1469,7 +1501,9 @@ func (x *MutateRequest) GetRequestId() *RequestId {
 // The response of Mutate.
 type MutateResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Previous      []*GetResponse         `protobuf:"bytes,1,rep,name=previous,proto3" json:"previous,omitempty"` // One for each change that sets `previous`, in their order.
+	Previous      []*GetResponse         `protobuf:"bytes,1,rep,name=previous,proto3" json:"previous,omitempty"`           // One for each change that sets `previous`, in their order.
+	Counters      []int64                `protobuf:"zigzag64,2,rep,packed,name=counters,proto3" json:"counters,omitempty"` // The new value of each increment, in their order.
+	Touched       []bool                 `protobuf:"varint,3,rep,packed,name=touched,proto3" json:"touched,omitempty"`     // Whether the record of each touch existed, in their order.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1507,6 +1541,20 @@ func (*MutateResponse) Descriptor() ([]byte, []int) {
 func (x *MutateResponse) GetPrevious() []*GetResponse {
 	if x != nil {
 		return x.Previous
+	}
+	return nil
+}
+
+func (x *MutateResponse) GetCounters() []int64 {
+	if x != nil {
+		return x.Counters
+	}
+	return nil
+}
+
+func (x *MutateResponse) GetTouched() []bool {
+	if x != nil {
+		return x.Touched
 	}
 	return nil
 }
@@ -3409,7 +3457,7 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\bKeyRange\x12\x14\n" +
 	"\x05start\x18\x01 \x01(\fR\x05start\x12\x10\n" +
 	"\x03end\x18\x02 \x01(\fR\x03end\x12\x16\n" +
-	"\x06prefix\x18\x03 \x01(\fR\x06prefix\"\xdf\x02\n" +
+	"\x06prefix\x18\x03 \x01(\fR\x06prefix\"\x97\x03\n" +
 	"\x06Change\x12\x14\n" +
 	"\x05space\x18\x01 \x01(\tR\x05space\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
@@ -3419,7 +3467,9 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"\x06delete\x18\x06 \x01(\bH\x00R\x06delete\x12<\n" +
 	"\fdelete_range\x18\a \x01(\v2\x17.etalon.api.v1.KeyRangeH\x00R\vdeleteRange\x12\x1f\n" +
 	"\n" +
-	"delete_all\x18\b \x01(\bH\x00R\tdeleteAll\x12-\n" +
+	"delete_all\x18\b \x01(\bH\x00R\tdeleteAll\x12\x1e\n" +
+	"\tincrement\x18\r \x01(\x12H\x00R\tincrement\x12\x16\n" +
+	"\x05touch\x18\x0e \x01(\bH\x00R\x05touch\x12-\n" +
 	"\x06expiry\x18\t \x01(\v2\x15.etalon.api.v1.ExpiryR\x06expiry\x123\n" +
 	"\bprevious\x18\n" +
 	" \x01(\x0e2\x17.etalon.api.v1.PreviousR\bpreviousB\b\n" +
@@ -3431,9 +3481,11 @@ const file_etalon_api_v1_store_proto_rawDesc = "" +
 	"conditions\x12/\n" +
 	"\achanges\x18\x03 \x03(\v2\x15.etalon.api.v1.ChangeR\achanges\x127\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\v2\x18.etalon.api.v1.RequestIdR\trequestId\"H\n" +
+	"request_id\x18\x04 \x01(\v2\x18.etalon.api.v1.RequestIdR\trequestId\"~\n" +
 	"\x0eMutateResponse\x126\n" +
-	"\bprevious\x18\x01 \x03(\v2\x1a.etalon.api.v1.GetResponseR\bprevious\"\xb1\x02\n" +
+	"\bprevious\x18\x01 \x03(\v2\x1a.etalon.api.v1.GetResponseR\bprevious\x12\x1a\n" +
+	"\bcounters\x18\x02 \x03(\x12R\bcounters\x12\x18\n" +
+	"\atouched\x18\x03 \x03(\bR\atouched\"\xb1\x02\n" +
 	"\x0fScanPageRequest\x12=\n" +
 	"\fsharding_key\x18\x01 \x01(\v2\x1a.etalon.api.v1.ShardingKeyR\vshardingKey\x12\x14\n" +
 	"\x05space\x18\x02 \x01(\tR\x05space\x12-\n" +
@@ -3781,6 +3833,8 @@ func file_etalon_api_v1_store_proto_init() {
 		(*Change_Delete)(nil),
 		(*Change_DeleteRange)(nil),
 		(*Change_DeleteAll)(nil),
+		(*Change_Increment)(nil),
+		(*Change_Touch)(nil),
 	}
 	file_etalon_api_v1_store_proto_msgTypes[21].OneofWrappers = []any{
 		(*ScanRequest_ShardingKey)(nil),

@@ -75,8 +75,9 @@ type StoreClient interface {
 	//	FAILED_PRECONDITION  CONDITION_FAILED
 	Txn(ctx context.Context, in *TxnRequest, opts ...grpc.CallOption) (*WriteResponse, error)
 	// Like Txn, with TTLs, range deletes and previous values. It needs version 0.3.0 and data format 6.
+	// Increments and touches need version 0.4.0, data format 7 and a sharding key.
 	//
-	//	FAILED_PRECONDITION  CONDITION_FAILED; FORMAT_TOO_OLD; AMBIGUOUS_KEY
+	//	FAILED_PRECONDITION  CONDITION_FAILED; FORMAT_TOO_OLD; AMBIGUOUS_KEY; NOT_A_NUMBER; COUNTER_OVERFLOW
 	//	ALREADY_EXISTS       KEY_EXISTS
 	//	NOT_FOUND            KEY_NOT_FOUND
 	Mutate(ctx context.Context, in *MutateRequest, opts ...grpc.CallOption) (*MutateResponse, error)
@@ -331,8 +332,9 @@ type StoreServer interface {
 	//	FAILED_PRECONDITION  CONDITION_FAILED
 	Txn(context.Context, *TxnRequest) (*WriteResponse, error)
 	// Like Txn, with TTLs, range deletes and previous values. It needs version 0.3.0 and data format 6.
+	// Increments and touches need version 0.4.0, data format 7 and a sharding key.
 	//
-	//	FAILED_PRECONDITION  CONDITION_FAILED; FORMAT_TOO_OLD; AMBIGUOUS_KEY
+	//	FAILED_PRECONDITION  CONDITION_FAILED; FORMAT_TOO_OLD; AMBIGUOUS_KEY; NOT_A_NUMBER; COUNTER_OVERFLOW
 	//	ALREADY_EXISTS       KEY_EXISTS
 	//	NOT_FOUND            KEY_NOT_FOUND
 	Mutate(context.Context, *MutateRequest) (*MutateResponse, error)

@@ -64,6 +64,10 @@ def _mutation(mutation: Json) -> etalon.Mutation:
         return etalon.DeleteAll()
     if "deleteRange" in mutation:
         return etalon.DeleteRange(space, **_deleted_keys(mutation["deleteRange"]))
+    if "increment" in mutation:
+        return etalon.Increment(space, key, int(mutation["increment"]), **_expiry(mutation))
+    if "touch" in mutation:
+        return etalon.Touch(space, key, **_expiry(mutation))
     return etalon.Put(space, key, _bytes(mutation, "put"), **_expiry(mutation)) if "put" in mutation else etalon.Delete(space, key)
 
 
@@ -76,6 +80,10 @@ def _change(change: Json) -> tuple[str, Json]:
         return "delete_range", {"space": record["space"]} | _deleted_keys(change["deleteRange"])
     if "delete" in change:
         return {"PREVIOUS_FOUND": "remove", "PREVIOUS_VALUE": "get_and_delete"}.get(change.get("previous", ""), "delete"), record
+    if "increment" in change:
+        return "increment", record | {"by": int(change["increment"])} | _expiry(change)
+    if "touch" in change:
+        return "touch", record | _expiry(change)
     (kind,) = change.keys() & {"put", "insert", "update"}
     return "get_and_put" if "previous" in change else kind, record | {"value": _bytes(change, kind)} | _expiry(change)
 
@@ -154,7 +162,7 @@ def invoke(client: etalon.Client | etalon.AsyncClient, line: Json) -> Any:
         return client.scan_all(**{name: value for name, value in arguments.items() if name not in ("bucket", "start", "end")})
     if method == "map_call" and line["request"].get("write"):
         method = "map_write"
-    return getattr(client, {"mutate": "txn", "scan_range": "scan"}.get(method, method))(**arguments)
+    return getattr(client, "scan" if method == "scan_range" else method)(**arguments)
 
 
 def is_complete(line: Json, items: list[Any]) -> bool:
@@ -218,6 +226,10 @@ def response(line: Json, result: Any) -> str:
             message = {"found": True} | _content_json(result)
         case "change" if "previous" in line["request"]["changes"][0]:
             message = {"previous": [{"found": result} if isinstance(result, bool) else _get_json(result)]}
+        case "change" if result is not None:
+            message = {"touched": [result]} if isinstance(result, bool) else {"counters": [str(result)]}
+        case "mutate":
+            message = {"counters": [str(counter) for counter in result.counters], "touched": result.touched}
         case "scan_page":
             message = {"records": [{"key": _text(record.key)} | _content_json(record) for record in result.records],
                        "nextPageToken": result.next_token or ""}

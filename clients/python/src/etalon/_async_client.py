@@ -25,8 +25,10 @@ from ._types import (
     Delete,
     DeleteAll,
     DeleteRange,
+    Increment,
     MapResult,
     Moment,
+    MutateResult,
     Mutation,
     Page,
     Put,
@@ -35,6 +37,7 @@ from ._types import (
     RequestId,
     Row,
     ShardingKey,
+    Touch,
     Ttl,
 )
 from ._watch import watch_request
@@ -200,6 +203,27 @@ class AsyncClient:
                   request_id: RequestId | None = None, timeout: float | None = None) -> None:
         """Applies the mutations atomically if all conditions hold, or raises `ConditionFailed`."""
         await _write(self._core.write(_messages.txn(sharding_key, conditions, mutations), request_id, timeout))
+
+    async def mutate(self, sharding_key: ShardingKey, *, conditions: Iterable[Condition] = (), mutations: Iterable[Mutation] = (),
+                     request_id: RequestId | None = None, timeout: float | None = None) -> MutateResult:
+        """Like `txn`, and returns the results of its increments and touches."""
+        request = _messages.txn(sharding_key, conditions, mutations)
+        return _messages.mutate_result_of(request, await _write(self._core.write(request, request_id, timeout)))
+
+    async def increment(self, sharding_key: ShardingKey, space: str, key: Data, by: int = 1, *, ttl: Ttl | None = None,
+                        expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> int:
+        """Adds to a decimal counter and returns the sum, or raises `NotANumber` or `CounterOverflow`.
+
+        A missing record counts as 0 and gets the expiry. An existing one keeps its own.
+        """
+        change = Increment(space, key, by, ttl=ttl, expires_at=expires_at)
+        return (await self.mutate(sharding_key, mutations=[change], request_id=request_id, timeout=timeout)).counters[0]
+
+    async def touch(self, sharding_key: ShardingKey, space: str, key: Data, *, ttl: Ttl | None = None,
+                    expires_at: Moment | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> bool:
+        """Sets a record's expiry, by default to the TTL of its space. Returns whether the record exists."""
+        change = Touch(space, key, ttl=ttl, expires_at=expires_at)
+        return (await self.mutate(sharding_key, mutations=[change], request_id=request_id, timeout=timeout)).touched[0]
 
     async def call(self, sharding_key: ShardingKey, function: str, args: object = None, *, mode: ReadMode = ReadMode.LEADER,
                    max_staleness: float | None = None, request_id: RequestId | None = None, timeout: float | None = None) -> Any:

@@ -60,6 +60,14 @@ class FunctionLimit(Error):
     """A stored function exceeded a limit of its sandbox. Nothing changed."""
 
 
+class NotANumber(Error):
+    """An increment found a value that is no decimal 64-bit integer. Nothing changed."""
+
+
+class CounterOverflow(Error):
+    """The result of an increment would not fit into 64 bits. Nothing changed."""
+
+
 class UnknownFunction(Error):
     """The collection has no stored function of this name."""
 
@@ -120,6 +128,8 @@ _BY_REASON: dict[str, type[Error]] = {
     "CONDITION_FAILED": ConditionFailed,
     "FUNCTION_FAILED": FunctionFailed,
     "FUNCTION_LIMIT": FunctionLimit,
+    "NOT_A_NUMBER": NotANumber,
+    "COUNTER_OVERFLOW": CounterOverflow,
     "UNKNOWN_FUNCTION": UnknownFunction,
     "UNKNOWN_SPACE": UnknownSpace,
     "TOO_LARGE": TooLarge,

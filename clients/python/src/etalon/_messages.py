@@ -19,7 +19,9 @@ from ._types import (
     DeleteRange,
     Equals,
     Exists,
+    Increment,
     MapResult,
+    MutateResult,
     Mutation,
     Page,
     Put,
@@ -27,6 +29,7 @@ from ._types import (
     Record,
     RoutingValue,
     ShardingKey,
+    Touch,
     with_expiry,
 )
 
@@ -91,6 +94,14 @@ def _deleted_range(mutation: DeleteRange) -> pb.KeyRange:
     return keys
 
 
+def _int64(by: int) -> int:
+    if isinstance(by, bool) or not isinstance(by, int):
+        raise TypeError(f"an increment must be an int, not {type(by).__name__}")
+    if not -2**63 <= by < 2**63:
+        raise ValueError("an increment must fit into a signed 64-bit integer")
+    return by
+
+
 def _change(mutation: Mutation) -> pb.Change:
     if isinstance(mutation, Put):
         return pb.Change(space=mutation.space, key=_bytes(mutation.key), put=_bytes(mutation.value),
@@ -101,7 +112,12 @@ def _change(mutation: Mutation) -> pb.Change:
         return pb.Change(space=mutation.space, delete_range=_deleted_range(mutation))
     if isinstance(mutation, DeleteAll):
         return pb.Change(delete_all=True)
-    raise TypeError(f"a mutation must be Put, Delete, DeleteRange or DeleteAll, not {type(mutation).__name__}")
+    if isinstance(mutation, Increment):
+        return pb.Change(space=mutation.space, key=_bytes(mutation.key), increment=_int64(mutation.by),
+                         expiry=expiry_of(mutation.ttl, mutation.expires_at))
+    if isinstance(mutation, Touch):
+        return pb.Change(space=mutation.space, key=_bytes(mutation.key), touch=True, expiry=expiry_of(mutation.ttl, mutation.expires_at))
+    raise TypeError(f"a mutation must be Put, Delete, DeleteRange, DeleteAll, Increment or Touch, not {type(mutation).__name__}")
 
 
 def _mutation(mutation: Mutation) -> pb.Mutation | None:
@@ -216,6 +232,14 @@ def previous_of(response: pb.Response) -> bytes | None:
     if len(response.mutate.previous) != 1:
         raise Error(Code.UNKNOWN, "", "the result has no previous value; was its request ID used for another write?")
     return value_of(response.mutate.previous[0])
+
+
+def mutate_result_of(request: pb.Request, response: pb.Response) -> MutateResult:
+    result = MutateResult(list(response.mutate.counters), list(response.mutate.touched))
+    actions = [change.WhichOneof("action") for change in request.mutate.changes]
+    if (len(result.counters), len(result.touched)) != (actions.count("increment"), actions.count("touch")):
+        raise Error(Code.UNKNOWN, "", "the result does not match the mutations; was its request ID used for another write?")
+    return result
 
 
 def result_of(result_json: str) -> Any:

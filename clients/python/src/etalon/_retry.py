@@ -9,7 +9,7 @@ from ._errors import DeadlineExceeded, Error, OutcomeUnknown
 from ._request_ids import Claim, Outcome
 
 # The shard gives these only after it has looked up the request ID, so they rule out that an earlier attempt was applied.
-_DEFINITIVE = ("KEY_EXISTS", "KEY_NOT_FOUND", "CONDITION_FAILED", "FUNCTION_FAILED", "FUNCTION_LIMIT")
+_DEFINITIVE = ("KEY_EXISTS", "KEY_NOT_FOUND", "CONDITION_FAILED", "FUNCTION_FAILED", "FUNCTION_LIMIT", "NOT_A_NUMBER", "COUNTER_OVERFLOW")
 # These reject the request itself, so they would have rejected it in any other process too.
 _INVALID = (Code.INVALID_ARGUMENT, Code.OUT_OF_RANGE, Code.NOT_FOUND, Code.FAILED_PRECONDITION, Code.UNIMPLEMENTED,
             Code.UNAUTHENTICATED, Code.PERMISSION_DENIED)

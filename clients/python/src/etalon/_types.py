@@ -165,8 +165,38 @@ class DeleteAll:
     """The mutation that deletes the sharding key's records in all spaces."""
 
 
+@dataclass(frozen=True)
+class Increment:
+    """The mutation that adds to a counter, with the arguments of `Client.increment`."""
+
+    space: str
+    key: Data
+    by: int = 1
+    _: KW_ONLY
+    ttl: Ttl | None = None
+    expires_at: Moment | None = None
+
+
+@dataclass(frozen=True)
+class Touch:
+    """The mutation that sets a record's expiry, with the arguments of `Client.touch`."""
+
+    space: str
+    key: Data
+    _: KW_ONLY
+    ttl: Ttl | None = None
+    expires_at: Moment | None = None
+
+
+class MutateResult(NamedTuple):
+    """The new value of each `Increment`, and whether the record of each `Touch` exists, in the order of the mutations."""
+
+    counters: list[int]
+    touched: list[bool]
+
+
 Condition: TypeAlias = Exists | Absent | Equals
-Mutation: TypeAlias = Put | Delete | DeleteRange | DeleteAll
+Mutation: TypeAlias = Put | Delete | DeleteRange | DeleteAll | Increment | Touch
 
 
 @dataclass(frozen=True)

@@ -64,28 +64,32 @@ class CallResponse(_message.Message):
     def __init__(self, result_json: _Optional[str] = ...) -> None: ...
 
 class Change(_message.Message):
-    __slots__ = ["delete", "delete_all", "delete_range", "expiry", "insert", "key", "previous", "put", "space", "update"]
+    __slots__ = ["delete", "delete_all", "delete_range", "expiry", "increment", "insert", "key", "previous", "put", "space", "touch", "update"]
     DELETE_ALL_FIELD_NUMBER: _ClassVar[int]
     DELETE_FIELD_NUMBER: _ClassVar[int]
     DELETE_RANGE_FIELD_NUMBER: _ClassVar[int]
     EXPIRY_FIELD_NUMBER: _ClassVar[int]
+    INCREMENT_FIELD_NUMBER: _ClassVar[int]
     INSERT_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     PREVIOUS_FIELD_NUMBER: _ClassVar[int]
     PUT_FIELD_NUMBER: _ClassVar[int]
     SPACE_FIELD_NUMBER: _ClassVar[int]
+    TOUCH_FIELD_NUMBER: _ClassVar[int]
     UPDATE_FIELD_NUMBER: _ClassVar[int]
     delete: bool
     delete_all: bool
     delete_range: KeyRange
     expiry: Expiry
+    increment: int
     insert: bytes
     key: bytes
     previous: Previous
     put: bytes
     space: str
+    touch: bool
     update: bytes
-    def __init__(self, space: _Optional[str] = ..., key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., insert: _Optional[bytes] = ..., update: _Optional[bytes] = ..., delete: bool = ..., delete_range: _Optional[_Union[KeyRange, _Mapping]] = ..., delete_all: bool = ..., expiry: _Optional[_Union[Expiry, _Mapping]] = ..., previous: _Optional[_Union[Previous, str]] = ...) -> None: ...
+    def __init__(self, space: _Optional[str] = ..., key: _Optional[bytes] = ..., put: _Optional[bytes] = ..., insert: _Optional[bytes] = ..., update: _Optional[bytes] = ..., delete: bool = ..., delete_range: _Optional[_Union[KeyRange, _Mapping]] = ..., delete_all: bool = ..., increment: _Optional[int] = ..., touch: bool = ..., expiry: _Optional[_Union[Expiry, _Mapping]] = ..., previous: _Optional[_Union[Previous, str]] = ...) -> None: ...
 
 class ChangeEvent(_message.Message):
     __slots__ = ["changes", "sharding_keys", "time_millis"]
@@ -241,10 +245,14 @@ class MutateRequest(_message.Message):
     def __init__(self, sharding_key: _Optional[_Union[ShardingKey, _Mapping]] = ..., conditions: _Optional[_Iterable[_Union[Condition, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Change, _Mapping]]] = ..., request_id: _Optional[_Union[RequestId, _Mapping]] = ...) -> None: ...
 
 class MutateResponse(_message.Message):
-    __slots__ = ["previous"]
+    __slots__ = ["counters", "previous", "touched"]
+    COUNTERS_FIELD_NUMBER: _ClassVar[int]
     PREVIOUS_FIELD_NUMBER: _ClassVar[int]
+    TOUCHED_FIELD_NUMBER: _ClassVar[int]
+    counters: _containers.RepeatedScalarFieldContainer[int]
     previous: _containers.RepeatedCompositeFieldContainer[GetResponse]
-    def __init__(self, previous: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ...) -> None: ...
+    touched: _containers.RepeatedScalarFieldContainer[bool]
+    def __init__(self, previous: _Optional[_Iterable[_Union[GetResponse, _Mapping]]] = ..., counters: _Optional[_Iterable[int]] = ..., touched: _Optional[_Iterable[bool]] = ...) -> None: ...
 
 class Mutation(_message.Message):
     __slots__ = ["delete", "key", "put", "space"]
