@@ -10,7 +10,7 @@ from operation_cases import UNIMPLEMENTED
 
 HOUR_MS = 3_600_000
 YEAR_2100_MS = 4_102_444_800_123
-SPEC: Json = {"version": "0.3.0", "spaces": [*({"name": name} for name in SPACES), {"name": "logins", "ttl": {"defaultSeconds": 3600}}]}
+SPEC: Json = {"version": "0.4.0", "spaces": [*({"name": name} for name in SPACES), {"name": "logins", "ttl": {"defaultSeconds": 3600}}]}
 
 
 def _range(**bounds: bytes) -> Json:

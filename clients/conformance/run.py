@@ -17,6 +17,7 @@ from pathlib import Path
 
 import change_cases
 import connection_cases
+import counter_cases
 import isolation_cases
 import late_cases
 import operation_cases
@@ -86,7 +87,7 @@ async def run_on_shared_collections(options: argparse.Namespace, work: Path, rep
         for operation_case in (*operation_cases.CASES, *(operation_cases.SLOW_CASES if options.slow else ())):
             if not (options.old_servers and operation_case in operation_cases.NEED_NEW_SERVERS):
                 await report.each(clients, operation_case)
-        for change_case in change_cases.OLD_SERVER_CASES if options.old_servers else change_cases.CASES:
+        for change_case in change_cases.OLD_SERVER_CASES if options.old_servers else (*change_cases.CASES, *counter_cases.CASES):
             await report.each(clients, change_case)
         await report.each(clients, watch_cases.watch_on_an_old_router if options.old_servers else watch_cases.watch_without_a_feed)
         for repeat_case in repeat_cases.CASES:

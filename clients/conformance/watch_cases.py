@@ -90,11 +90,14 @@ async def _kinds_of_changes(clients: Sequence[Adapter]) -> None:
     await writer.change("ann", {"space": "records", "deleteRange": {"prefix": b64(b"a")}})
     await writer.change("ann", {"space": "other", "deleteRange": {"start": b64(b"b")}})
     await writer.change("ann", put_json("logins", b"k", b"v") | {"expiry": {"atMillis": YEAR_2100_MS}})
+    for update in ({"touch": True, "key": b64(b"missing")}, {"increment": "7"}, {"touch": True, "expiry": {"never": True}}):
+        await writer.change("ann", {"space": "logins", "key": b64(b"n"), "expiry": {"atMillis": YEAR_2100_MS}} | update)
     await writer.txn(b"\xff", [], [put_json("other", b"%d" % number, large) for number in range(3)])
     token = await _all_read(clients, token, [
         [("ann", "records", b"a", "put", b"1", 0), ("ann", "other", b"b", "put", b"", 0), ("ann", "records", b"c", "delete")],
         [("ann", "records", b"", "deleteRange", b"a", b"b")], [("ann", "other", b"", "deleteRange", b"b", b"")],
-        [("ann", "logins", b"k", "put", b"v", YEAR_2100_MS)], [(b"\xff", "other", b"%d" % number, "put", large, 0) for number in range(3)]])
+        [("ann", "logins", b"k", "put", b"v", YEAR_2100_MS)], [("ann", "logins", b"n", "put", b"7", YEAR_2100_MS)],
+        [("ann", "logins", b"n", "put", b"7", 0)], [(b"\xff", "other", b"%d" % number, "put", large, 0) for number in range(3)]])
     await writer.change("ann", {"deleteAll": True})
     await writer.change("bob", put_json("logins", b"k", b"v") | {"expiry": {"atMillis": (soon := round(time.time() * 1000) + 2000)}})
     await _all_read(clients, token, [[("ann", space, b"", "deleteRange", b"", b"") for space in ("records", "other", "logins")],
