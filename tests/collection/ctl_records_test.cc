@@ -91,6 +91,24 @@ TEST_F(CtlRecords, ExpirySurvivesExportBackupAndImport) {
   EXPECT_NEAR((expiry("day") - expiry("default")) / 3'600'000, 23.5, 0.1);
 }
 
+TEST_F(CtlRecords, IncrementsAndTouches) {
+  EXPECT_EQ(Stdout("increment logins a hits --expires-at 2100-01-01T00:00:00Z"), "1\n");
+  EXPECT_EQ(Stdout("increment logins a hits --by -010 --ttl 1s"), "-9\n");
+  EXPECT_EQ(Json("increment logins a hits --by +9007199254741002").at("value"), "9007199254740993");
+  EXPECT_EQ(Stdout("get logins a hits --expiry"), "2100-01-01T00:00:00.000Z\n");
+  Expect("increment logins a hits --by 9223372036854775807", 5, "range");
+  for (const std::string by : {"9223372036854775808", "1.5", "''", "0x1", "+-1"}) {
+    Expect("increment logins a hits --by " + by, 2, "64-bit integer");
+  }
+  Stdout("touch logins a hits --ttl never");
+  EXPECT_EQ(Stdout("get logins a hits --expiry"), "never\n");
+  Expect("touch logins a missing", 3, "does not exist");
+  Expect("touch accounts a k", 2, "no TTL");
+  Stdout("put accounts a k text");
+  Expect("increment accounts a k", 5, "not a decimal");
+  Expect("increment accounts bucket:1 k", 2, "needs a sharding key");
+}
+
 TEST_F(CtlRecords, PagesAndDeletesStayWithinTheirShardingKey) {
   Stdout("import --space accounts --key-field id " +
          File("id,customer\na1,plumless\na2,plumless\na3,plumless\nb,plumless\na9,buckeroo\n"));

@@ -124,6 +124,15 @@ class ChangeJournalTest : public ::testing::Test {
   JournaledShard b_{kB};
 };
 
+TEST_F(ChangeJournalTest, TheBatchOfAGroupOfTouchesIsBounded) {
+  ASSERT_TRUE(a_.Do(By(kPlumless, PutCall(0, "a", std::string(kMaxValueBytes, 'v')))).status.ok());
+  std::vector<v1::LogEntry> group(
+      40, a_.Entry({MutateOf(kPlumless, "changes { space: 'orders' key: 'a' touch: true }")}));
+  const auto before = a_.store.writes;
+  a_.Apply(group);
+  EXPECT_GE(a_.store.writes - before, 4);
+}
+
 TEST_F(ChangeJournalTest, ATransactionIsOneEventWithItsChangesInOrder) {
   EXPECT_TRUE(a_.Do(MutateOf(kPlumless, R"(
       changes { space: 'orders' key: 'a' put: '1' }
