@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 
 set(client_sources
-    src/balancer.cc src/batch_stream.cc src/changes.cc src/client.cc src/dispatcher.cc src/errors.cc
+    src/balancer.cc src/batch_stream.cc src/changes.cc src/client.cc src/connect.cc src/dispatcher.cc src/errors.cc
     src/id_table.cc src/id_text.cc src/page_reader.cc src/pager.cc src/process.cc src/requests.cc src/resolver.cc
     src/retry.cc src/router_health.cc src/routers.cc src/secret.cc src/secret_watcher.cc src/session.cc
     src/streaming_call.cc src/tls.cc src/transaction.cc src/watcher.cc src/write_id.cc)

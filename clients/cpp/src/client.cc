@@ -4,6 +4,7 @@
 #include <new>
 
 #include "changes.h"
+#include "connect.h"
 #include "dispatcher.h"
 #include "errors.h"
 #include "page_reader.h"
@@ -19,47 +20,6 @@ namespace {
 using internal::Dispatcher;
 using internal::OpenMapCall;
 using internal::OpenScan;
-
-Error InvalidOption(const std::string& message) {
-  return internal::MakeError(grpc::INVALID_ARGUMENT, "MALFORMED", message);
-}
-
-// gRPC aborts the process on malformed metadata.
-std::optional<Error> CheckMetadata(const std::string& key, const std::string& value) {
-  if (key.empty() ||
-      key.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos) {
-    return InvalidOption("the metadata key '" + key + "' must consist of a-z, 0-9, '-', '_', '.'");
-  }
-  if (!key.ends_with("-bin") &&
-      !std::all_of(value.begin(), value.end(), [](char c) { return c >= ' ' && c <= '~'; })) {
-    return InvalidOption("the value of the metadata key '" + key + "' must be printable ASCII");
-  }
-  return std::nullopt;
-}
-
-// Fills `addresses` from a directory if it is empty.
-Result<std::shared_ptr<internal::SecretWatcher>> OpenSecret(const Options& options,
-                                                            std::vector<std::string>* addresses) {
-  if (options.credentials || options.metadata.contains("authorization"))
-    return InvalidOption("a Secret excludes credentials and authorization metadata");
-  const std::optional<std::string>& directory = options.secret_directory;
-  if (directory && options.secret_source)
-    return InvalidOption("secret_directory excludes secret_source");
-  SecretSource source = directory ? internal::DirectorySource(*directory)
-                                  : options.secret_source.value_or(SecretSource());
-  if (!source.read) return InvalidOption("secret_source needs a read function");
-  const auto unusable = [&](const Error& error) {
-    return InvalidOption("cannot use the Secret in '" + source.name + "': " + error.message);
-  };
-  Result<internal::Secret> secret = internal::ReadSecret(source, /*after_failure=*/false);
-  if (!secret.ok()) return unusable(secret.error());
-  if (directory && addresses->empty()) {
-    Result<std::vector<std::string>> listed = internal::ReadSecretAddresses(*directory);
-    if (!listed.ok()) return unusable(listed.error());
-    *addresses = *std::move(listed);
-  }
-  return std::make_shared<internal::SecretWatcher>(std::move(source), *std::move(secret));
-}
 
 template <class Request>
 void SetRecord(const ShardingKey& sharding_key, std::string space, std::string key,
@@ -115,29 +75,9 @@ Error ErrorOf(const api::v1::MapResult& result) { return internal::FromMessage(r
 
 Result<std::unique_ptr<Client>> Client::Connect(const std::vector<std::string>& addresses,
                                                 Options options) {
-  std::vector<std::string> routers = addresses;
-  std::shared_ptr<internal::SecretWatcher> secrets;
-  if (options.secret_directory || options.secret_source) {
-    auto opened = OpenSecret(options, &routers);
-    if (!opened.ok()) return opened.error();
-    secrets = *std::move(opened);
-  }
-  if (routers.empty()) return InvalidOption("at least one router address is required");
-  if (options.timeout.count() <= 0) return InvalidOption("timeout must be positive");
-  if (options.max_calls_in_flight == 0 || options.max_bytes_in_flight == 0)
-    return InvalidOption("max_calls_in_flight and max_bytes_in_flight must be positive");
-  for (const auto& [key, value] : options.metadata) {
-    if (auto error = CheckMetadata(key, value)) return *std::move(error);
-  }
-  std::vector<internal::HostPort> parsed;
-  for (const std::string& address : routers) {
-    Result<internal::HostPort> one = internal::ParseAddress(address);
-    if (!one.ok()) return one.error();
-    parsed.push_back(*std::move(one));
-  }
-  if (!internal::ClaimGrpc()) return internal::ForkedError();
-  return std::unique_ptr<Client>(new Client(std::make_shared<Dispatcher>(
-      std::move(parsed), std::move(options), internal::SystemLookup, std::move(secrets))));
+  auto dispatcher = internal::OpenDispatcher(addresses, std::move(options));
+  if (!dispatcher.ok()) return dispatcher.error();
+  return std::unique_ptr<Client>(new Client(*std::move(dispatcher)));
 }
 
 Client::Client(std::shared_ptr<Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}
@@ -353,8 +293,10 @@ Cursor<api::v1::Record> Client::Scan(api::v1::ScanRequest request, const CallOpt
 Cursor<api::v1::Record> Client::ScanAll(api::v1::ScanRequest request, const CallOptions& options) {
   if (request.scope_case() == api::v1::ScanRequest::SCOPE_NOT_SET)
     return OpenScan(dispatcher_, std::move(request), options);
-  return Cursor<api::v1::Record>(
-      [] { return InvalidOption("ScanAll takes no sharding key or bucket; use Scan"); });
+  return Cursor<api::v1::Record>([] {
+    return internal::MakeError(grpc::INVALID_ARGUMENT, "MALFORMED",
+                               "ScanAll takes no sharding key or bucket; use Scan");
+  });
 }
 
 Cursor<api::v1::Record> Client::ScanAll(std::string space, const CallOptions& options) {
