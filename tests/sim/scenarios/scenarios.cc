@@ -90,6 +90,7 @@ const std::vector<Scenario>& Scenarios() {
       WithFeed<RunTraffic>("traffic+feed", 1),
       WithFeed<RunTables>("tables+feed", 1),
       WithFeed<RunTtl>("ttl+feed", 2),
+      WithFeed<RunCounters>("counters+feed", 1),
       WithFeed<RunRanges>("ranges+feed", 1),
       WithFeed<RunDrop>("drop+feed", 1),
       WithFeed<RunUpgrade>("upgrade+feed", 1),
