@@ -204,6 +204,7 @@ class Adapter:
 class Program:
     name: str
     command: str
+    unary: bool = False  # Whether the client sends unary calls, and no Batch stream.
 
     @contextlib.asynccontextmanager
     async def connect(self, *addresses: str, environment: dict[str, str] | None = None) -> AsyncIterator[Adapter]:

@@ -47,6 +47,17 @@ def requests(connection: bytes) -> Iterator[bytes]:
     return _messages(connection[len(PREFACE):])
 
 
+def _field(number: int, payload: bytes) -> bytes:
+    """Encodes a Protobuf field with up to 16 KiB. A length may take two bytes even if one would do."""
+    return bytes([number << 3 | 2, len(payload) & 0x7F | 0x80, len(payload) >> 7]) + payload
+
+
+def as_batch(call_field: int, request: bytes) -> bytes:
+    """Puts the message of a unary call into this field of a BatchRequest's only Request, so that its error arrives in a message."""
+    batch = _field(1, _field(call_field, request[MESSAGE_HEADER_BYTES:]))
+    return len(batch).to_bytes(MESSAGE_HEADER_BYTES) + batch
+
+
 async def deliver(router: str, method: str, request: bytes) -> bytes | None:
     """Sends a message of up to 16 KiB to a method of Store. Returns the responses, up to 64 KiB, or None if the connection fails."""
     headers = {":method": "POST", ":scheme": "http", ":path": f"/etalon.api.v1.Store/{method}", ":authority": router,

@@ -40,6 +40,8 @@ async def _retried(relay: Relay, calls: dict[str, Awaitable[object]], reconnect:
 class Writes:
     """An increment, and a put that is then overwritten. Each shows if it is applied again."""
 
+    BATCH_FIELDS = (9, 4)  # Request.function and Request.put.
+
     def __init__(self, client: Adapter, owner: str) -> None:
         self._client = client
         self._counter = Counter(owner)
@@ -113,6 +115,8 @@ async def held_attempt(programs: Sequence[Program], collection: Collection, *, m
         writes, relay = Writes(client, owner), relays[client]
         relay.drop_requests = True
         attempts = await _retried(relay, writes.calls(timeout_ms), relay.cut)
+        if client.program.unary:
+            attempts = list(map(http2.as_batch, Writes.BATCH_FIELDS, attempts))
         await writes.overwrite()
         return writes, attempts, time.monotonic() + default_ttl(timeout_ms)
 

@@ -4,6 +4,7 @@
 import argparse
 import asyncio
 import contextlib
+import dataclasses
 import functools
 import random
 import re
@@ -147,6 +148,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=Path, required=True, metavar="BIN_DIR", help="the directory of etalon-operator")
     parser.add_argument("--adapter", type=program, action="append", required=True, metavar="NAME=COMMAND", help="may be repeated")
+    parser.add_argument("--unary", action="append", default=[], metavar="NAME", help="this client sends unary calls; may be repeated")
     parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases whose name matches")
     parser.add_argument("--slow", action="store_true", help="add the cases that move much data or wait for default timeouts")
     parser.add_argument("--scenarios", action="store_true", help="run only the cases that have a collection of their own")
@@ -154,6 +156,7 @@ def main() -> int:
     # Below the range from which the kernel takes the ports of outgoing connections.
     parser.add_argument("--base-port", type=int, default=random.randrange(10000, 30000), help="default: a random one")
     options = parser.parse_args()
+    options.adapter = [dataclasses.replace(one, unary=one.name in options.unary) for one in options.adapter]
     if len({one.name for one in options.adapter}) < len(options.adapter):
         parser.error("each adapter needs a name of its own")
     work, report = Path(tempfile.mkdtemp(prefix="etalon-conformance-")), Report(options.only)
