@@ -15,17 +15,21 @@ if(ETALON_GRPC)
   set_tests_properties(docs.grpcurl PROPERTIES LABELS docs TIMEOUT 600)
   set_tests_properties(docs.examples docs.grpcurl programs.show programs.show.whole_index PROPERTIES RESOURCE_LOCK fixed_ports)
 
-  # ./test clients installs what these need, sets ETALON_GO and builds the Go adapter.
+  # ./test clients installs what these need, sets ETALON_GO and builds the adapters.
   set(python env PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=clients/python/src /usr/bin/python3)
   add_test(NAME clients.go COMMAND sh -c [["${ETALON_GO:-go}" -C clients/go test ./...]])
   add_test(NAME clients.python_generated COMMAND ${python} clients/python/generate.py --check)
   add_test(NAME clients.python COMMAND ${python} -m unittest discover -s clients/python/tests -p *_test.py)
+  add_test(NAME clients.java COMMAND mvn -B -ntp -f clients/java surefire:test checkstyle:check)
+  add_test(NAME clients.node COMMAND sh -c "cd clients/node && ./generate --check && npm run lint && npm test")
+  # Two Mavens must not download into one local repository at once.
+  set_property(TEST clients.java docs.examples APPEND PROPERTY RESOURCE_LOCK maven)
   add_test(NAME clients.uwsgi COMMAND ${python} clients/python/tests/servers/run.py --bin ${PROJECT_BINARY_DIR}/bin --only ^uwsgi/created$)
-  add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin sync)
-  add_test(NAME clients.conformance.asyncio COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin sync asyncio)
+  add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin go cpp sync java node)
+  add_test(NAME clients.conformance.asyncio COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin go cpp sync asyncio)
   add_test(NAME clients.silent_router COMMAND ${python} tests/scripts/silent_router_test.py ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(clients.go clients.python_generated clients.python clients.uwsgi clients.conformance clients.conformance.asyncio
-                       clients.silent_router PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+                       clients.java clients.node clients.silent_router PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(clients.conformance clients.conformance.asyncio PROPERTIES RUN_SERIAL ON)
 endif()
 

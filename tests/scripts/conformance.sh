@@ -1,12 +1,19 @@
 #!/usr/bin/env bash
-# Runs the conformance suite on all three client libraries, with the named Python clients.   conformance.sh BIN_DIR sync [asyncio]
-# ETALON_CONFORMANCE_SLOW=1 adds the slow cases.
+# Runs the conformance suite on the named client libraries at once.   conformance.sh BIN_DIR (go|cpp|sync|asyncio|java|node)...
+# ETALON_CONFORMANCE_SLOW=1 adds the slow cases, and ETALON_CONFORMANCE_ONLY selects cases by a regular expression.
 set -eu
 cd "$(dirname "$0")/../.."
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=clients/python/src
-python_adapters=()
-for kind in "${@:2}"; do
-  python_adapters+=(--adapter "python-$kind=/usr/bin/python3 clients/python/conformance/${kind}_adapter.py")
+adapters=()
+for client in "${@:2}"; do
+  case $client in
+    go) adapter=go=build/clients/go-conformance ;;
+    cpp) adapter="cpp=$1/etalon-conformance" ;;
+    java) adapter="java=clients/java/run dev.etalon.client.ConformanceAdapter" ;;
+    node) adapter="node=node clients/node/conformance/adapter.mjs" ;;
+    *) adapter="python-$client=/usr/bin/python3 clients/python/conformance/${client}_adapter.py" ;;
+  esac
+  adapters+=(--adapter "$adapter")
 done
-exec /usr/bin/python3 clients/conformance/run.py --bin "$1" ${ETALON_CONFORMANCE_SLOW:+--slow} \
-  --adapter go=build/clients/go-conformance --adapter "cpp=$1/etalon-conformance" "${python_adapters[@]}"
+exec /usr/bin/python3 clients/conformance/run.py --bin "$1" ${ETALON_CONFORMANCE_SLOW:+--slow} --only "${ETALON_CONFORMANCE_ONLY:-}" \
+  --unary java --unary node "${adapters[@]}"
