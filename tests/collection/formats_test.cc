@@ -175,6 +175,16 @@ TEST(Formats, AStoredTokenResumesInAJournalFromTheStoreAndTheLog) {
             collection.AwaitInfo(collection.storages()[0].name).deployment());
 }
 
+TEST(Formats, IncrementsAndTouchesInTheLogApplyOnceToTheStore) {
+  Collection collection({.shards = 1, .replicas = 1, .routers = 1, .buckets = 1});
+  ASSERT_NO_FATAL_FAILURE(StartFromFixture(collection, kIncrementFormat, "counters"));
+  EXPECT_EQ(ProfileOf(collection, "stored"), "42");
+  EXPECT_EQ(ProfileOf(collection, "logged"), "-7");
+  EXPECT_EQ(ValueOrReason(collection, GetCall("stored", "logins", "touched")), "T");
+  EXPECT_EQ(collection.Ctl({"get", "logins", "stored", "touched", "--expiry"}).text.substr(0, 10),
+            "3000-01-01");
+}
+
 TEST(Formats, ShardingKeysWithOneHashKeepTheirRecordsThroughASplit) {
   Collection collection({.replicas = 1, .routers = 1, .buckets = 1});
   ASSERT_NO_FATAL_FAILURE(collection.Start());
