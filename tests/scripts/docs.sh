@@ -49,11 +49,14 @@ tutorial() (
   mkdir clients
   cp -r "$root/clients/python" clients  # pip builds in the source directory.
   ln -s "$root/clients/go" clients
+  tar -C "$root" --exclude target --exclude node_modules --exclude dist -c clients/java clients/node | tar -x  # So do these.
 
   step prepare
   code yaml $page | diff - bank.yaml
   excerpts lua $page functions/bank.lua
   excerpts python $page bank.py
+  excerpts java $page Bank.java
+  excerpts js $page bank.mjs
   excerpts lua docs/develop/functions.md functions/bank.lua
   code lua docs/develop/recipes.md | awk '/^-- [a-z]+[.]lua$/ {file = "functions/" $2} {print >file}'
   cp "$root/tests/fixtures/frozen.lua" functions
@@ -65,7 +68,9 @@ tutorial() (
   step by-hand '^{"balance":30}$'
   step python '^[1-9][0-9]* transfers, total 20100$'
   step go '^[1-9][0-9]* transfers, total 40100$'
-  step scale '^[1-9][0-9]* transfers, total 40100$'
+  step java '[1-9][0-9]* transfers, total 60100$'
+  step node '^[1-9][0-9]* transfers, total 80100$'
+  step scale '^[1-9][0-9]* transfers, total 80100$'
   end=$((SECONDS + 60))
   until [ "$(etalonctl shards -o json | tee "$work/step.out" | grep -c '"buckets": 100,')" = 4 ]; do
     [ $SECONDS -lt $end ]
@@ -80,6 +85,13 @@ tutorial() (
   PYTHONPATH=$PYTHONPATH:$PWD:$root/examples/mirror python3 "$root/tests/scripts/recipes_test.py" >"$work/step.out" 2>&1  # It imports develop.py.
   code python clients/python/README.md | python3 >"$work/step.out" 2>&1
   grep -q '"balance":30' "$work/step.out"
+  for name in connecting retries changes; do code js "docs/develop/$name.md"; done >develop.mjs
+  node develop.mjs >"$work/step.out" 2>&1
+  code js clients/node/README.md >readme.mjs
+  node readme.mjs >"$work/step.out" 2>&1
+  for name in docs/develop/{connecting,retries,changes}.md clients/java/README.md; do code java "$name"; done >blocks
+  { grep '^import' blocks; echo 'class Develop { public static void main(String[] args) {'; grep -v '^import' blocks; echo '}}'; } >Develop.java
+  java -ea -cp 'lib/*' Develop.java >"$work/step.out" 2>&1
 )
 tutorial  # Bash ignores "set -e" in a function that is called before "||".
 [ $? -eq 0 ] || fail "docs/start/first-application.md and the pages that use its collection"
