@@ -20,7 +20,7 @@ if(ETALON_GRPC)
   add_test(NAME clients.go COMMAND sh -c [["${ETALON_GO:-go}" -C clients/go test ./...]])
   add_test(NAME clients.python_generated COMMAND ${python} clients/python/generate.py --check)
   add_test(NAME clients.python COMMAND ${python} -m unittest discover -s clients/python/tests -p *_test.py)
-  add_test(NAME clients.java COMMAND mvn -B -ntp -f clients/java surefire:test checkstyle:check)
+  add_test(NAME clients.java COMMAND mvn -B -ntp -f clients/java -DfailIfNoTests surefire:test checkstyle:check)
   add_test(NAME clients.node COMMAND sh -c "cd clients/node && ./generate --check && npm run lint && npm test")
   # Two Mavens must not download into one local repository at once.
   set_property(TEST clients.java docs.examples APPEND PROPERTY RESOURCE_LOCK maven)

@@ -157,28 +157,26 @@ public final class AsyncClient {
 
   /** See {@link Client#scanPage}. */
   public CompletableFuture<Page> scanPage(Scan scan) {
-    Supplier<Settings> rest = settings.countDown();
-    ShardingKey owner = new ShardingKey(scan.wire.getShardingKey());
-    return UnaryCall.read(
-            settings,
-            Methods.SCAN_PAGE,
-            scan.wire.toBuilder().setRead(settings.read()).build(),
-            page ->
-                new Page(
-                    page.getRecordsList().stream()
-                        .map(
-                            one ->
-                                Entry.of(
-                                    new Key(owner, scan.wire.getSpace(), one.getKey()),
-                                    one.getValue(),
-                                    one.getExpiresAtMillis()))
-                        .toList(),
-                    Optional.of(page.getNextPageToken()).filter(token -> !token.isEmpty())))
-        .thenCompose(
-            page ->
-                page.entries().isEmpty() && page.nextToken().isPresent()
-                    ? new AsyncClient(rest.get()).scanPage(scan.after(page.nextToken().get()))
-                    : CompletableFuture.completedFuture(page));
+    CompletableFuture<Page> result = new CompletableFuture<>();
+    readPage(scan, settings.countDown(), result);
+    return result;
+  }
+
+  private void readPage(Scan scan, Supplier<Settings> rest, CompletableFuture<Page> result) {
+    var request = scan.wire.toBuilder().setRead(settings.read()).build();
+    var attempt =
+        UnaryCall.read(rest.get(), Methods.SCAN_PAGE, request, page -> Page.of(request, page));
+    result.whenComplete((page, error) -> attempt.cancel(true));
+    attempt.whenComplete(
+        (page, error) -> {
+          if (error != null) {
+            result.completeExceptionally(error);
+          } else if (page.entries().isEmpty() && page.nextToken().isPresent()) {
+            readPage(scan.after(page.nextToken().get()), rest, result);
+          } else {
+            result.complete(page);
+          }
+        });
   }
 
   private Wire.GetRequest getRequest(Key key) {

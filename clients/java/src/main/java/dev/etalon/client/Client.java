@@ -7,7 +7,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.function.Supplier;
 
 /**
  * A connection to the routers of one collection. Build one, and share it between threads.
@@ -19,8 +18,6 @@ import java.util.function.Supplier;
  * <p>The {@code with} methods return views, which are cheap and share the connections.
  */
 public final class Client implements AutoCloseable {
-  private static final int PAGE_RECORDS = 1000;
-
   private final Settings settings;
   private final AsyncClient async;
 
@@ -225,24 +222,7 @@ public final class Client implements AutoCloseable {
 
   /** Iterates over the records of a sharding key in one space, page by page. */
   public Cursor<Entry> scan(Scan scan) {
-    Supplier<Settings> rest = settings.countDown();
-    return new Cursor<>(
-        new Cursor.Source<>() {
-          private long left = scan.wire.getLimit() == 0 ? Long.MAX_VALUE : scan.wire.getLimit();
-          private Scan next = scan;
-
-          @Override
-          public List<Entry> fetch() {
-            if (next == null || left == 0) {
-              return null;
-            }
-            Page page =
-                new Client(rest.get()).scanPage(next.limit((int) Math.min(left, PAGE_RECORDS)));
-            left -= page.entries().size();
-            next = page.nextToken().map(scan::after).orElse(null);
-            return page.entries();
-          }
-        });
+    return new Cursor<>(new PagedScan(settings, scan));
   }
 
   /**

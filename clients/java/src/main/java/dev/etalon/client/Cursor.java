@@ -1,5 +1,6 @@
 package dev.etalon.client;
 
+import io.grpc.Status.Code;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
@@ -7,6 +8,7 @@ import java.util.NoSuchElementException;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
@@ -26,7 +28,12 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
   interface Source<T> {
     List<T> fetch();
 
-    default void close() {}
+    void close();
+
+    /** Whether closing is the usual way to end the iteration. */
+    default boolean isEndless() {
+      return false;
+    }
   }
 
   Cursor(Source<T> source) {
@@ -43,12 +50,31 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
 
   /** Returns the items as a stream, whose {@code close} closes this cursor. */
   public Stream<T> stream() {
-    return StreamSupport.stream(
-            Spliterators.spliteratorUnknownSize(iterator(), Spliterator.ORDERED), false)
-        .onClose(this::close);
+    Iterator<T> items = iterator();
+    Spliterator<T> whole =
+        new Spliterators.AbstractSpliterator<>(Long.MAX_VALUE, Spliterator.ORDERED) {
+          @Override
+          public boolean tryAdvance(Consumer<? super T> action) {
+            boolean more = items.hasNext();
+            if (more) {
+              action.accept(items.next());
+            }
+            return more;
+          }
+
+          // A split would read ahead, and so confirm batches of a watch that are not processed yet.
+          @Override
+          public Spliterator<T> trySplit() {
+            return null;
+          }
+        };
+    return StreamSupport.stream(whole, false).onClose(this::close);
   }
 
-  /** Ends the iteration without an error. Any thread may call it. */
+  /**
+   * Ends the call, from any thread. A watch then has no more batches. An unfinished scan or map
+   * call throws instead, so that it never looks complete.
+   */
   @Override
   public void close() {
     closed = true;
@@ -73,6 +99,9 @@ public final class Cursor<T> implements Iterable<T>, AutoCloseable {
           failure = e;
           source.close();
         }
+      }
+      if (page != null && !page.hasNext() && !source.isEndless()) {
+        throw Failure.error(Code.CANCELLED, "", "the cursor is closed");
       }
       return page != null && page.hasNext();
     }

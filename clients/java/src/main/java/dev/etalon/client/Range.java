@@ -2,6 +2,7 @@ package dev.etalon.client;
 
 import com.google.protobuf.ByteString;
 import dev.etalon.client.internal.Wire;
+import java.util.Comparator;
 
 /**
  * The keys that satisfy all given bounds. An empty bound is an error, so only {@link #ALL} selects
@@ -9,6 +10,9 @@ import dev.etalon.client.internal.Wire;
  */
 public final class Range {
   public static final Range ALL = new Range(Wire.KeyRange.getDefaultInstance());
+
+  private static final Comparator<ByteString> ORDER =
+      ByteString.unsignedLexicographicalComparator();
 
   final Wire.KeyRange wire;
 
@@ -28,7 +32,10 @@ public final class Range {
 
   /** Returns this range without the keys before {@code start}. */
   public Range from(byte[] start) {
-    return new Range(wire.toBuilder().setStart(bound("a start", start)).build());
+    ByteString bound = bound("a start", start);
+    return ORDER.compare(bound, wire.getStart()) > 0
+        ? new Range(wire.toBuilder().setStart(bound).build())
+        : this;
   }
 
   /** Takes the bound as UTF-8 text. */
@@ -38,7 +45,10 @@ public final class Range {
 
   /** Returns this range without {@code end} and the keys after it. */
   public Range before(byte[] end) {
-    return new Range(wire.toBuilder().setEnd(bound("an end", end)).build());
+    ByteString bound = bound("an end", end);
+    return wire.getEnd().isEmpty() || ORDER.compare(bound, wire.getEnd()) < 0
+        ? new Range(wire.toBuilder().setEnd(bound).build())
+        : this;
   }
 
   /** Takes the bound as UTF-8 text. */

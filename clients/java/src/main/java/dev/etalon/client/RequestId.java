@@ -1,6 +1,8 @@
 package dev.etalon.client;
 
 import java.io.Serializable;
+import java.nio.ByteBuffer;
+import java.security.NoSuchAlgorithmException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Objects;
@@ -13,7 +15,7 @@ import java.util.regex.Pattern;
  */
 public final class RequestId implements Serializable {
   static final long MAX_TTL_MS = 600_000;
-  private static final long PROCESS = new SecureRandom().nextLong() | 1;
+  private static final SecureRandom ENTROPY = entropy();
   private static final AtomicLong SEQUENCE = new AtomicLong();
   private static final Pattern TEXT =
       Pattern.compile("([0-9a-f]{16})" + "-(0|[1-9][0-9]{0,19})".repeat(3));
@@ -58,7 +60,18 @@ public final class RequestId implements Serializable {
   }
 
   static RequestId generate(long ttlMs) {
-    return new RequestId(PROCESS, SEQUENCE.incrementAndGet(), 0, 0).startingNow(ttlMs);
+    // A seed comes from the kernel each time. Any state in this process would repeat in two JVMs
+    // that are restored from one snapshot.
+    long client = ByteBuffer.wrap(ENTROPY.generateSeed(Long.BYTES)).getLong() | 1;
+    return new RequestId(client, SEQUENCE.incrementAndGet(), 0, 0).startingNow(ttlMs);
+  }
+
+  private static SecureRandom entropy() {
+    try {
+      return SecureRandom.getInstance("NativePRNGNonBlocking");
+    } catch (NoSuchAlgorithmException e) {
+      return new SecureRandom();
+    }
   }
 
   RequestId startingNow(long wantedMs) {

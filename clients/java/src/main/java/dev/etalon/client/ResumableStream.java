@@ -36,6 +36,7 @@ abstract class ResumableStream<Q extends Message, R, T> implements Cursor.Source
     call = new Call(settings, write);
     end = settings.limitsIterations() ? call.deadline : Call.NEVER;
     patienceMs = settings.limitsIterations() ? Call.NEVER : settings.timeoutMs();
+    advanced = write == null; // The time until the iteration begins does not count either.
   }
 
   /** Returns the request for the next stream. */

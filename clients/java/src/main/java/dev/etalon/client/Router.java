@@ -27,6 +27,8 @@ final class Router {
   private static final int MAX_CHANNELS = 4;
   private static final long PROBE_INTERVAL_MS = 200;
   private static final long PROBE_TIMEOUT_MS = 2000;
+  // gRPC would wait without end for a peer that accepts a connection and then stays silent.
+  private static final long CONNECT_TIMEOUT_MS = 10_000;
 
   final InetSocketAddress address;
   final List<Channel> channels = new CopyOnWriteArrayList<>();
@@ -49,8 +51,11 @@ final class Router {
   /** Returns a connected channel with room for a call, or null. The others connect meanwhile. */
   Channel readyChannel() {
     for (Channel channel : channels) {
-      if (channel.hasRoom() && channel.grpc.getState(true) == ConnectivityState.READY) {
+      if (channel.hasRoom() && channel.isReady()) {
         return channel;
+      }
+      if (Call.now() - channel.unreadySince >= CONNECT_TIMEOUT_MS) {
+        replace(channel);
       }
     }
     addChannelIfFull();
@@ -105,6 +110,12 @@ final class Router {
     return channels.stream().allMatch(channel -> channel.grpc.isTerminated());
   }
 
+  private synchronized void replace(Channel stalled) {
+    if (!closed && channels.contains(stalled)) {
+      channels.set(channels.indexOf(stalled), new Channel()).grpc.shutdownNow();
+    }
+  }
+
   private synchronized void addChannelIfFull() {
     if (!closed
         && channels.size() < MAX_CHANNELS
@@ -117,6 +128,7 @@ final class Router {
   final class Channel {
     final Set<Attempt<?>> attempts = ConcurrentHashMap.newKeySet();
     private final ManagedChannel grpc;
+    private volatile long unreadySince = Call.NEVER;
 
     Channel() {
       // A ping waits behind a window of bytes, which must arrive within its timeout on a slow link.
@@ -136,6 +148,12 @@ final class Router {
 
     Router router() {
       return Router.this;
+    }
+
+    boolean isReady() {
+      boolean ready = grpc.getState(true) == ConnectivityState.READY;
+      unreadySince = ready ? Call.NEVER : Math.min(unreadySince, Call.now());
+      return ready;
     }
 
     boolean hasRoom() {

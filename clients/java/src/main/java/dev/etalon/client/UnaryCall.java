@@ -52,6 +52,7 @@ final class UnaryCall<Q extends Message, R, T> extends CompletableFuture<T> {
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         if (!(future instanceof UnaryCall<?, ?, ?> unary)) {
+          future.cancel(true);
           throw Failure.error(Code.CANCELLED, "", "the call was cancelled");
         }
         // Only the call knows whether a write may have been applied.
@@ -66,7 +67,9 @@ final class UnaryCall<Q extends Message, R, T> extends CompletableFuture<T> {
   @Override
   public boolean cancel(boolean mayInterrupt) {
     boolean cancelled = super.cancel(mayInterrupt);
-    call.abort();
+    if (cancelled) {
+      call.abort();
+    }
     return cancelled;
   }
 

@@ -32,6 +32,11 @@ final class WatchStream
   }
 
   @Override
+  public boolean isEndless() {
+    return true;
+  }
+
+  @Override
   long streamEnd() {
     return Call.NEVER;
   }

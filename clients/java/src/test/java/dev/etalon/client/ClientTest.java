@@ -16,11 +16,15 @@ import io.grpc.Server;
 import io.grpc.ServerServiceDefinition;
 import io.grpc.Status;
 import io.grpc.Status.Code;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.ServerCalls;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,18 +49,18 @@ class ClientTest {
   private static final Key KEY = Key.of("a", "s", "k");
   private static final byte[] VALUE = {1};
 
+  private ServerServiceDefinition service;
   private Server server;
   private Client client;
 
   private <Q, R> void connect(
       MethodDescriptor<Q, R> method, BiConsumer<Q, StreamObserver<R>> handler) throws IOException {
-    var service =
+    service =
         ServerServiceDefinition.builder(method.getServiceName())
             .addMethod(method, ServerCalls.<Q, R>asyncServerStreamingCall(handler::accept))
             .build();
     server =
-        io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder.forAddress(
-                new InetSocketAddress("127.0.0.1", 0))
+        NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0))
             .addService(service)
             .build()
             .start();
@@ -185,6 +189,60 @@ class ClientTest {
     Iterator<Entry> entries = client.scanAll(Scope.COLLECTION).iterator();
     assertThrows(EtalonException.class, entries::hasNext);
     assertThrows(EtalonException.class, entries::hasNext);
+  }
+
+  @Test
+  void closedScansEndAtOnceAndNeverLookComplete() throws IOException {
+    CompletableFuture<Cursor<Entry>> cursor = new CompletableFuture<>();
+    connect(Methods.SCAN_PAGE, (request, response) -> cursor.join().close());
+    cursor.complete(client.withTimeout(Duration.ofHours(1)).scan(Scan.of("a", "s")));
+    assertEquals(
+        Code.CANCELLED, assertThrows(EtalonException.class, cursor.join().stream()::count).code());
+  }
+
+  @Test
+  void parallelStreamsDoNotReadAhead() throws IOException {
+    connect(
+        Methods.WATCH,
+        (request, response) -> response.onNext(Wire.WatchResponse.getDefaultInstance()));
+    Cursor<ChangeBatch> batches = client.watch(Watch.ALL);
+    assertEquals(1, batches.stream().parallel().peek(batch -> batches.close()).toList().size());
+  }
+
+  @Test
+  void furtherBoundsOnlyNarrowRanges() {
+    assertEquals(
+        Range.ALL.from("m").before("p").wire,
+        Range.ALL.from("b").from("m").from("a").before("x").before("p").before("ä").wire);
+  }
+
+  @Test
+  void requestIdsShareNoStateThatSnapshotsCouldCopy() {
+    assertTrue(RequestId.create().client != RequestId.create().client);
+  }
+
+  @Test
+  void replacesConnectionsThatStallInTheirHandshake() throws IOException {
+    connect(
+        Methods.GET,
+        (request, response) -> response.onError(status(Code.NOT_FOUND, "UNKNOWN_SPACE", Map.of())));
+    client.close();
+    ServerSocket silent = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"));
+    client =
+        Client.builder()
+            .addresses("127.0.0.1:" + silent.getLocalPort())
+            .timeout(Duration.ofSeconds(100))
+            .build();
+    try (Socket stalled = silent.accept()) {
+      silent.close();
+      server.shutdownNow();
+      server =
+          NettyServerBuilder.forAddress(stalled.getLocalSocketAddress())
+              .addService(service)
+              .build()
+              .start();
+      assertThrows(EtalonException.UnknownSpace.class, () -> client.get(KEY));
+    }
   }
 
   @Test
