@@ -106,6 +106,8 @@ export class Call {
     let [received, complete] = [0, false];
     try {
       while (!complete) {
+        // gRPC has buffered further messages, which cancelling does not discard.
+        this.checkWanted();
         const timer = setTimeout(() => { stream.cancel(); }, this.silenceMs ?? this.deadline - performance.now());
         const { value } = await messages.next().catch((error: unknown) => {
           throw new StreamBroken(this.failureOf(channel, error as StatusObject), received > 0);
@@ -168,13 +170,18 @@ export class Call {
     this.write?.finish();
   }
 
-  /** Throws if the call was aborted, the client was closed, or the time has run out. */
-  private checkAlive(): void {
+  /** Throws if the call was aborted or the client was closed. */
+  private checkWanted(): void {
     if (this.signal?.aborted) {
       const error = this.errorFor(new Failure(errorOf(Code.CANCELLED, '', 'the call was aborted'), false));
       throw error instanceof OutcomeUnknownError ? Object.assign(error, { cause: this.signal.reason as unknown }) : this.signal.reason;
     }
     if (this.session.closed) throw this.errorFor(new Failure(errorOf(Code.CANCELLED, '', 'the client is closed'), false));
+  }
+
+  /** Also throws if the time has run out. */
+  private checkAlive(): void {
+    this.checkWanted();
     if (performance.now() < this.deadline) return;
     const { last } = this;
     if (last && hasCode(last.error, Code.UNAUTHENTICATED)) throw this.errorFor(last);

@@ -224,7 +224,7 @@ export class Client {
     const parted = 'part' in options || 'parts' in options;
     const request = {
       spaces: spaces.map((space) => name('a space', space)), shardingKey: 'shardingKey' in options ? shardingKeyOf(options.shardingKey) : undefined,
-      part: parted ? whole('part', options.part ?? 0, 0) : 0, parts: parted ? whole('parts', options.parts, 1) : 0,
+      part: parted ? whole('part', 'part' in options ? options.part : 0, 0) : 0, parts: parted ? whole('parts', options.parts, 1) : 0,
       resumeToken: resume && Buffer.from(resume), consumer: text('consumer', consumer ?? ''),
     };
     yield* streams.watch(this.#session, request, options);

@@ -1,4 +1,5 @@
 /** The gRPC channels to one router. */
+import type { Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
 import { Failure } from './failure';
 import type { Login } from './secret';
@@ -8,6 +9,8 @@ const CALLS_PER_CHANNEL = 1000;
 const MAX_CHANNELS = 4;
 const PROBE_INTERVAL_MS = 200;
 const PROBE_TIMEOUT_MS = 2000;
+// gRPC would wait without end for a peer that accepts a connection and then stays silent.
+const CONNECT_TIMEOUT_MS = 10_000;
 
 const CHANNEL_OPTIONS: grpc.ChannelOptions = {
   'grpc.max_receive_message_length': 64 << 20,
@@ -25,10 +28,44 @@ const CHANNEL_OPTIONS: grpc.ChannelOptions = {
 
 export const unchanged = (bytes: Buffer): Buffer => bytes;
 
-export interface Channel {
-  readonly router: Router;
+/** One connection. */
+export class Channel {
   readonly client: grpc.Client;
-  calls: number;
+  calls = 0;
+  private socket: Socket | undefined;
+  private unreadySince = Infinity;
+
+  constructor(readonly router: Router, { credentials, serverName }: Login) {
+    // gRPC neither releases nor closes a socket during its handshake, and only the credentials get to see it.
+    const watched = Object.create(credentials) as grpc.ChannelCredentials;
+    watched._createSecureConnector = (...args) => {
+      const connector = credentials._createSecureConnector(...args);
+      const connect = connector.connect.bind(connector);
+      return Object.assign(connector, { connect: (socket: Socket) => connect((this.socket = socket.unref())) });
+    };
+    const names = serverName ? { 'grpc.ssl_target_name_override': serverName, 'grpc.default_authority': serverName } : {};
+    this.client = new grpc.Client(router.target, watched, { ...CHANNEL_OPTIONS, ...names });
+  }
+
+  get hasRoom(): boolean {
+    return this.calls < CALLS_PER_CHANNEL;
+  }
+
+  get stalled(): boolean {
+    return performance.now() - this.unreadySince >= CONNECT_TIMEOUT_MS;
+  }
+
+  isReady(connect = true): boolean {
+    const ready = this.client.getChannel().getConnectivityState(connect) === grpc.connectivityState.READY;
+    this.unreadySince = ready ? Infinity : Math.min(this.unreadySince, performance.now());
+    return ready;
+  }
+
+  /** Calls in flight continue. */
+  close(): void {
+    if (this.calls === 0 && !this.isReady(false)) this.socket?.destroy();
+    this.client.close();
+  }
 }
 
 export interface Attempt {
@@ -52,7 +89,7 @@ export class Router {
   /** `target` is a gRPC target with one IP address. */
   constructor(readonly target: string, login: Login) {
     this.#login = login;
-    this.addChannel();
+    this.channels.push(new Channel(this, login));
   }
 
   get metadata(): grpc.Metadata {
@@ -61,10 +98,14 @@ export class Router {
 
   /** Returns a connected channel with room for a call. The others connect meanwhile. */
   readyChannel(): Channel | undefined {
-    const hasRoom = (channel: Channel): boolean => channel.calls < CALLS_PER_CHANNEL;
-    if (!this.channels.some(hasRoom) && this.channels.length < MAX_CHANNELS) this.addChannel();
-    return this.channels.find((channel) =>
-      hasRoom(channel) && channel.client.getChannel().getConnectivityState(true) === grpc.connectivityState.READY);
+    if (!this.channels.some((channel) => channel.hasRoom) && this.channels.length < MAX_CHANNELS) this.channels.push(new Channel(this, this.#login));
+    for (const [index, channel] of this.channels.entries()) {
+      if (channel.hasRoom && channel.isReady()) return channel;
+      if (!channel.stalled) continue;
+      channel.close();
+      this.channels[index] = new Channel(this, this.#login);
+    }
+    return undefined;
   }
 
   onResponse(): void {
@@ -86,12 +127,6 @@ export class Router {
 
   /** Calls in flight continue. */
   close(): void {
-    for (const { client } of this.channels.splice(0)) client.close();
-  }
-
-  private addChannel(): void {
-    const name = this.#login.serverName;
-    const names = name ? { 'grpc.ssl_target_name_override': name, 'grpc.default_authority': name } : {};
-    this.channels.push({ router: this, client: new grpc.Client(this.target, this.#login.credentials, { ...CHANNEL_OPTIONS, ...names }), calls: 0 });
+    for (const channel of this.channels.splice(0)) channel.close();
   }
 }

@@ -1,9 +1,10 @@
 // What the conformance suite cannot reach: the language's own API, and routers that misbehave.
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -16,19 +17,40 @@ import { Store } from '../dist/generated/store_pb.js';
 import { Secret } from '../dist/secret.js';
 
 /** Returns a client, and an emitter of its router's calls. */
-async function connect(t) {
+async function connect(t, wantedPort = 0) {
   const [server, router] = [new grpc.Server(), new EventEmitter()];
   for (const { name, input, output, methodKind } of Store.methods) {
     server.register(`/etalon.api.v1.Store/${name}`, (call, respond) => router.emit(name, call, respond), (message) => Buffer.from(toBinary(output, create(output, message))),
       (bytes) => fromBinary(input, bytes), methodKind === 'unary' ? 'unary' : 'serverStream');
   }
-  const port = await promisify(server.bindAsync).call(server, '127.0.0.1:0', grpc.ServerCredentials.createInsecure());
+  const port = await promisify(server.bindAsync).call(server, `127.0.0.1:${wantedPort}`, grpc.ServerCredentials.createInsecure());
   const client = new etalon.Client({ addresses: `127.0.0.1:${port}` });
   t.after(() => {
     client.close();
     server.forceShutdown();
   });
   return [client, router];
+}
+
+/** Returns a server that accepts connections and sends nothing. */
+async function listenSilently(t) {
+  const server = createServer((socket) => {
+    socket.on('error', () => undefined);
+    t.after(() => socket.destroy());
+  }).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  return server;
+}
+
+/** Returns the directory of a Secret, and its files. */
+function newSecret(t) {
+  const directory = mkdtempSync(join(tmpdir(), 'etalon-secret-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  execFileSync('openssl', 'req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout unused -out ca.crt'.split(' '), { cwd: directory, stdio: 'ignore' });
+  const files = { 'ca.crt': readFileSync(join(directory, 'ca.crt'), 'utf8'), 'server-name': 'router', username: 'ann', password: 'p\u00e4ss' };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  return [directory, files];
 }
 
 function statusOf(code, reason, fields = {}) {
@@ -49,7 +71,8 @@ test('wrong input is an error before anything is sent', async (t) => {
     () => client.scan(undefined, 's').next(), () => client.scan('a', '').next(), () => client.scan('a', 's', { prefix: undefined }).next(),
     () => client.scanAll(undefined).next(), () => client.scanAll('s', { bucket: undefined }).next(), () => client.deleteAll(null),
     () => client.deleteRange('a', 's', {}), () => client.deleteRange('a', 's', { prefix: '' }), () => client.deleteRange('a', 's', { all: 'false' }),
-    () => client.watch({ shardingKey: undefined }).next(), () => client.watch({ spaces: [] }).next(), () => client.mapWrite('f', 1, { buckets: undefined }),
+    () => client.watch({ shardingKey: undefined }).next(), () => client.watch({ spaces: [] }).next(), () => client.watch({ part: undefined, parts: 2 }).next(),
+    () => client.mapWrite('f', 1, { buckets: undefined }),
     () => client.get(2 ** 53, 's', 'k'), () => client.get(2n ** 63n, 's', 'k'), () => client.get('\ud800', 's', 'k'), () => client.put('a', 's', 'k', {}),
     () => client.put('a', 's', 'k', 'v', { ttl: 5 }), () => client.increment('a', 's', 'k', { by: 0.5 }), () => client.call('a', 'f', { id: 2 ** 53 }),
   ];
@@ -100,11 +123,40 @@ test('leaving a watch cancels its stream', async (t) => {
   await cancelled;
 });
 
+test('an abort ends a scan whose pages have already arrived', async (t) => {
+  const [client, router] = await connect(t);
+  router.on('Scan', (call) => {
+    for (let left = 9; left >= 0; left--) call.write({ records: [{ shardingKey: { value: { case: 'int', value: 1n } } }], resumeToken: Buffer.alloc(left) });
+    call.end();
+  });
+  const controller = new AbortController();
+  const records = client.scanAll('s', { signal: controller.signal });
+  await records.next();
+  controller.abort();
+  await assert.rejects(records.next(), { name: 'AbortError' });
+});
+
+test('a connection that stalls in its handshake is replaced', async (t) => {
+  const silent = await listenSilently(t);
+  const { port } = silent.address();
+  const client = new etalon.Client({ addresses: `127.0.0.1:${port}`, timeoutMs: 100_000 });
+  t.after(() => client.close());
+  const value = client.get('a', 's', 'k');
+  await once(silent, 'connection');
+  silent.close();
+  const [, router] = await connect(t, port);
+  router.on('Get', (_, respond) => respond(null, { found: true, value: Buffer.from('v') }));
+  assert.equal(String(await value), 'v');
+});
+
+test('a stalled TLS handshake does not keep the process alive', async (t) => {
+  const options = { addresses: `127.0.0.1:${(await listenSilently(t)).address().port}`, secretDirectory: newSecret(t)[0], timeoutMs: 500 };
+  const program = `new (require('@etalon/client').Client)(${JSON.stringify(options)}).get('a', 's', 'k').catch((error) => console.log(error.name))`;
+  assert.equal((await promisify(execFile)(process.execPath, ['-e', program], { timeout: 100_000 })).stdout, 'DeadlineExceededError\n');
+});
+
 test('a Secret may be saved by any editor, and a half-written one is not used', (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'etalon-secret-'));
-  t.after(() => rmSync(directory, { recursive: true }));
-  execFileSync('openssl', 'req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout unused -out ca.crt'.split(' '), { cwd: directory, stdio: 'ignore' });
-  const files = { 'ca.crt': readFileSync(join(directory, 'ca.crt'), 'utf8'), 'server-name': 'router', username: 'ann', password: 'p\u00e4ss' };
+  const [directory, files] = newSecret(t);
   for (const encoding of ['utf8', 'utf16le']) {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), `\ufeff${text}\n`.replaceAll('\n', '\r\n'), encoding);
     assert.deepEqual(new Secret(directory).load().metadata.get('authorization'), ['Basic YW5uOnDDpHNz']);
