@@ -199,11 +199,11 @@ export class Call {
   private attempt(channel: Channel, method: string, body: Buffer): Promise<Buffer | Failure> {
     return new Promise((resolve) => {
       const options = { deadline: Date.now() + this.deadline - performance.now() };
-      const rpc = channel.client.makeUnaryRequest(pathOf(method), unchanged, unchanged, body, channel.router.metadata, options, (error, response) => {
+      const rpc = withoutStack(() => channel.client.makeUnaryRequest(pathOf(method), unchanged, unchanged, body, channel.router.metadata, options, (error, response) => {
         release();
         if (!error) channel.router.onResponse();
         resolve(error ? this.failureOf(channel, error) : response ?? Buffer.alloc(0));
-      });
+      }));
       const release = this.begin(channel, rpc, true);
     });
   }
@@ -228,6 +228,17 @@ export class Call {
 export class StreamBroken extends Error {
   constructor(readonly failure: Failure, /** Whether the stream has delivered a message. */ readonly began: boolean) {
     super(failure.error.message);
+  }
+}
+
+/** gRPC captures a stack for every call, which is costly, and this client never shows it. */
+function withoutStack<T>(start: () => T): T {
+  const limit = Error.stackTraceLimit;
+  Reflect.set(Error, 'stackTraceLimit', 0);
+  try {
+    return start();
+  } finally {
+    Reflect.set(Error, 'stackTraceLimit', limit);
   }
 }
 

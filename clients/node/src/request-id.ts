@@ -1,8 +1,20 @@
 import { randomFillSync } from 'node:crypto';
+import { openSync, readSync } from 'node:fs';
 
 const MAX_TTL_MS = 600_000;
 const random = new BigUint64Array(1);
 let sequence = 0n;
+let device: number | undefined;
+
+/** Asks the kernel each time. Any state in this process would repeat in two that are restored from one snapshot. */
+function randomClient(): bigint {
+  try {
+    readSync((device ??= openSync('/dev/urandom', 'r')), random, 0, random.byteLength, null);
+  } catch {
+    randomFillSync(random);
+  }
+  return (random[0] ?? 0n) | 1n;
+}
 
 /** Identifies a write. Until 5 s before the ID expires, a repeat with it returns the first result. */
 export class RequestId {
@@ -19,8 +31,7 @@ export class RequestId {
     if (!Number.isSafeInteger(ttlMs) || ttlMs <= 5000) {
       throw new RangeError('the TTL of a request ID must be a whole number of milliseconds above 5000');
     }
-    const client = randomFillSync(random)[0] ?? 0n;
-    return new RequestId(client === 0n ? 1n : client, ++sequence, 0, 0n).startingNow(ttlMs);
+    return new RequestId(randomClient(), ++sequence, 0, 0n).startingNow(ttlMs);
   }
 
   /** Reads the result of `toString`, also that of the clients in other languages. */
