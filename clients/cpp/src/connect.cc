@@ -27,14 +27,14 @@ std::optional<Error> CheckMetadata(const std::string& key, const std::string& va
 
 // Fills `addresses` from a directory if it is empty.
 Result<std::shared_ptr<SecretWatcher>> OpenSecret(const Options& options,
-                                                            std::vector<std::string>* addresses) {
+                                                  std::vector<std::string>* addresses) {
   if (options.credentials || options.metadata.contains("authorization"))
     return InvalidOption("a Secret excludes credentials and authorization metadata");
   const std::optional<std::string>& directory = options.secret_directory;
   if (directory && options.secret_source)
     return InvalidOption("secret_directory excludes secret_source");
-  SecretSource source = directory ? DirectorySource(*directory)
-                                  : options.secret_source.value_or(SecretSource());
+  SecretSource source =
+      directory ? DirectorySource(*directory) : options.secret_source.value_or(SecretSource());
   if (!source.read) return InvalidOption("secret_source needs a read function");
   const auto unusable = [&](const Error& error) {
     return InvalidOption("cannot use the Secret in '" + source.name + "': " + error.message);
@@ -51,7 +51,8 @@ Result<std::shared_ptr<SecretWatcher>> OpenSecret(const Options& options,
 
 }  // namespace
 
-Result<std::shared_ptr<Dispatcher>> OpenDispatcher(const std::vector<std::string>& addresses, Options options) {
+Result<std::shared_ptr<Dispatcher>> OpenDispatcher(const std::vector<std::string>& addresses,
+                                                   Options options) {
   std::vector<std::string> routers = addresses;
   std::shared_ptr<SecretWatcher> secrets;
   if (options.secret_directory || options.secret_source) {
@@ -73,7 +74,8 @@ Result<std::shared_ptr<Dispatcher>> OpenDispatcher(const std::vector<std::string
     parsed.push_back(*std::move(one));
   }
   if (!ClaimGrpc()) return ForkedError();
-  return std::make_shared<Dispatcher>(std::move(parsed), std::move(options), SystemLookup, std::move(secrets));
+  return std::make_shared<Dispatcher>(std::move(parsed), std::move(options), SystemLookup,
+                                      std::move(secrets));
 }
 
 }  // namespace etalon::client::internal

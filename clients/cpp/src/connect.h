@@ -10,6 +10,7 @@
 namespace etalon::client::internal {
 
 // Takes the arguments of Client::Connect, and fails as it does.
-Result<std::shared_ptr<Dispatcher>> OpenDispatcher(const std::vector<std::string>& addresses, Options options);
+Result<std::shared_ptr<Dispatcher>> OpenDispatcher(const std::vector<std::string>& addresses,
+                                                   Options options);
 
 }  // namespace etalon::client::internal
