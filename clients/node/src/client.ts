@@ -149,6 +149,7 @@ export class Client {
     const request = { shardingKey: shardingKeyOf(shardingKey), function: name('a function', functionName), argsJson: stringifyJson(args), read: readOf(options) };
     // The client cannot tell whether a function writes. Only one that runs on the leader can.
     const scope = (options.mode ?? 'leader') === 'leader' ? scopeOf(request.shardingKey) : undefined;
+    if (!scope && options.requestId !== undefined) throw new TypeError("this call cannot write and takes no requestId; only the mode 'leader' lets a function write");
     return parseJson((await Call.unary(this.#session, Store.call, options, (write) => ({ ...request, requestId: write?.wireId }), scope)).resultJson) as T;
   }
 

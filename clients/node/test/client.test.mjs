@@ -72,7 +72,7 @@ test('wrong input is an error before anything is sent', async (t) => {
     () => client.scanAll(undefined).next(), () => client.scanAll('s', { bucket: undefined }).next(), () => client.deleteAll(null),
     () => client.deleteRange('a', 's', {}), () => client.deleteRange('a', 's', { prefix: '' }), () => client.deleteRange('a', 's', { all: 'false' }),
     () => client.watch({ shardingKey: undefined }).next(), () => client.watch({ spaces: [] }).next(), () => client.watch({ part: undefined, parts: 2 }).next(),
-    () => client.mapWrite('f', 1, { buckets: undefined }),
+    () => client.mapWrite('f', 1, { buckets: undefined }), () => client.call('a', 'm.f', 1, { mode: 'nearest', requestId: etalon.RequestId.create() }),
     () => client.get(2 ** 53, 's', 'k'), () => client.get(2n ** 63n, 's', 'k'), () => client.get('\ud800', 's', 'k'), () => client.put('a', 's', 'k', {}),
     () => client.put('a', 's', 'k', 'v', { ttl: 5 }), () => client.increment('a', 's', 'k', { by: 0.5 }), () => client.call('a', 'f', { id: 2 ** 53 }),
   ];

@@ -145,14 +145,17 @@ public final class AsyncClient {
             .setArgsJson(Arguments.text("an argument", argsJson))
             .setRead(settings.read());
     // The client cannot tell whether a function writes. Only one that runs on the leader can.
-    return settings.read().getMode() == Wire.ReadMode.READ_MODE_LEADER
-        ? UnaryCall.write(
-            settings,
-            shardingKey.wire,
-            Methods.CALL,
-            id -> request.setRequestId(id).build(),
-            Wire.CallResponse::getResultJson)
-        : UnaryCall.read(settings, Methods.CALL, request.build(), Wire.CallResponse::getResultJson);
+    if (settings.read().getMode() != Wire.ReadMode.READ_MODE_LEADER) {
+      settings.rejectRequestId("only ReadMode.LEADER lets a function write");
+      return UnaryCall.read(
+          settings, Methods.CALL, request.build(), Wire.CallResponse::getResultJson);
+    }
+    return UnaryCall.write(
+        settings,
+        shardingKey.wire,
+        Methods.CALL,
+        id -> request.setRequestId(id).build(),
+        Wire.CallResponse::getResultJson);
   }
 
   /** See {@link Client#scanPage}. */

@@ -237,6 +237,7 @@ public final class Client implements AutoCloseable {
    * result.
    */
   public Cursor<MapResult> mapCall(MapCall map) {
+    settings.rejectRequestId("use mapWrite");
     return new Cursor<>(new MapStream(settings, map, null));
   }
 

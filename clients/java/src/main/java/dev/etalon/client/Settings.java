@@ -20,6 +20,14 @@ record Settings(
     return new Settings(routers, millis, true, requestId, read);
   }
 
+  /** A request ID on a function that cannot write shows that the caller expects a write. */
+  void rejectRequestId(String remedy) {
+    if (requestId != null) {
+      throw new IllegalArgumentException(
+          "this call cannot write and takes no request ID; " + remedy);
+    }
+  }
+
   /** Spreads an explicit timeout over several calls. Without one, each call has the client's. */
   Supplier<Settings> countDown() {
     long end = Call.now() + timeoutMs;
