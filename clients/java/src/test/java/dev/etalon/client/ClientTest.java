@@ -38,6 +38,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -130,16 +131,37 @@ class ClientTest {
   }
 
   @Test
+  void functionsThatCannotWriteRejectRequestIds() throws IOException {
+    connect(Methods.PUT, (request, response) -> {});
+    Client view = client.withRequestId(RequestId.create());
+    assertThrows(IllegalArgumentException.class, () -> view.mapCall(MapCall.of("m.f", "1")));
+    assertThrows(
+        IllegalArgumentException.class,
+        () -> view.withReadMode(ReadMode.NEAREST).call(KEY.shardingKey(), "m.f", "1"));
+  }
+
+  @Test
   void cancellingFuturesCancelsTheirAttempts() throws Exception {
+    assertCancels(Methods.GET, async -> async.get(KEY));
+  }
+
+  @Test
+  void cancellingPagesCancelsTheirAttempts() throws Exception {
+    assertCancels(Methods.SCAN_PAGE, async -> async.scanPage(Scan.of("a", "s")));
+  }
+
+  private void assertCancels(
+      MethodDescriptor<?, ?> method, Function<AsyncClient, CompletableFuture<?>> call)
+      throws Exception {
     CountDownLatch arrived = new CountDownLatch(1);
     CountDownLatch cancelled = new CountDownLatch(1);
     connect(
-        Methods.GET,
+        method,
         (request, response) -> {
           Context.current().addListener(context -> cancelled.countDown(), Runnable::run);
           arrived.countDown();
         });
-    CompletableFuture<?> future = client.withTimeout(Duration.ofHours(1)).async().get(KEY);
+    CompletableFuture<?> future = call.apply(client.withTimeout(Duration.ofHours(1)).async());
     arrived.await();
     assertTrue(future.cancel(true));
     cancelled.await();
@@ -198,6 +220,22 @@ class ClientTest {
     cursor.complete(client.withTimeout(Duration.ofHours(1)).scan(Scan.of("a", "s")));
     assertEquals(
         Code.CANCELLED, assertThrows(EtalonException.class, cursor.join().stream()::count).code());
+  }
+
+  @Test
+  void theTimeBeforeAnIterationDoesNotCount() throws Exception {
+    connect(
+        Methods.SCAN,
+        (request, response) -> {
+          response.onNext(Wire.ScanResponse.getDefaultInstance());
+          response.onCompleted();
+        });
+    client.close();
+    Duration timeout = Duration.ofSeconds(5);
+    client = Client.builder().addresses("127.0.0.1:" + server.getPort()).timeout(timeout).build();
+    Cursor<Entry> entries = client.scanAll(Scope.COLLECTION);
+    Thread.sleep(timeout.toMillis() + 1);
+    assertFalse(entries.iterator().hasNext());
   }
 
   @Test
