@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the conformance suite on the named client libraries at once.   conformance.sh BIN_DIR (go|cpp|sync|asyncio|java|node)...
-# ETALON_CONFORMANCE_SLOW=1 adds the slow cases, and ETALON_CONFORMANCE_ONLY selects cases by a regular expression.
+# ETALON_CONFORMANCE_SLOW=1 adds the slow cases.
 set -eu
 cd "$(dirname "$0")/../.."
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=clients/python/src
@@ -15,5 +15,4 @@ for client in "${@:2}"; do
   esac
   adapters+=(--adapter "$adapter")
 done
-exec /usr/bin/python3 clients/conformance/run.py --bin "$1" ${ETALON_CONFORMANCE_SLOW:+--slow} --only "${ETALON_CONFORMANCE_ONLY:-}" \
-  --unary java --unary node "${adapters[@]}"
+exec /usr/bin/python3 clients/conformance/run.py --bin "$1" ${ETALON_CONFORMANCE_SLOW:+--slow} --unary java --unary node "${adapters[@]}"
