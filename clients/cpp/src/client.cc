@@ -293,10 +293,8 @@ Cursor<api::v1::Record> Client::Scan(api::v1::ScanRequest request, const CallOpt
 Cursor<api::v1::Record> Client::ScanAll(api::v1::ScanRequest request, const CallOptions& options) {
   if (request.scope_case() == api::v1::ScanRequest::SCOPE_NOT_SET)
     return OpenScan(dispatcher_, std::move(request), options);
-  return Cursor<api::v1::Record>([] {
-    return internal::MakeError(grpc::INVALID_ARGUMENT, "MALFORMED",
-                               "ScanAll takes no sharding key or bucket; use Scan");
-  });
+  return Cursor<api::v1::Record>(
+      [] { return internal::MalformedError("ScanAll takes no sharding key or bucket; use Scan"); });
 }
 
 Cursor<api::v1::Record> Client::ScanAll(std::string space, const CallOptions& options) {

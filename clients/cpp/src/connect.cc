@@ -8,19 +8,15 @@
 namespace etalon::client::internal {
 namespace {
 
-Error InvalidOption(const std::string& message) {
-  return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED", message);
-}
-
 // gRPC aborts the process on malformed metadata.
 std::optional<Error> CheckMetadata(const std::string& key, const std::string& value) {
   if (key.empty() ||
       key.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") != std::string::npos) {
-    return InvalidOption("the metadata key '" + key + "' must consist of a-z, 0-9, '-', '_', '.'");
+    return MalformedError("the metadata key '" + key + "' must consist of a-z, 0-9, '-', '_', '.'");
   }
   if (!key.ends_with("-bin") &&
       !std::all_of(value.begin(), value.end(), [](char c) { return c >= ' ' && c <= '~'; })) {
-    return InvalidOption("the value of the metadata key '" + key + "' must be printable ASCII");
+    return MalformedError("the value of the metadata key '" + key + "' must be printable ASCII");
   }
   return std::nullopt;
 }
@@ -29,15 +25,15 @@ std::optional<Error> CheckMetadata(const std::string& key, const std::string& va
 Result<std::shared_ptr<SecretWatcher>> OpenSecret(const Options& options,
                                                   std::vector<std::string>* addresses) {
   if (options.credentials || options.metadata.contains("authorization"))
-    return InvalidOption("a Secret excludes credentials and authorization metadata");
+    return MalformedError("a Secret excludes credentials and authorization metadata");
   const std::optional<std::string>& directory = options.secret_directory;
   if (directory && options.secret_source)
-    return InvalidOption("secret_directory excludes secret_source");
+    return MalformedError("secret_directory excludes secret_source");
   SecretSource source =
       directory ? DirectorySource(*directory) : options.secret_source.value_or(SecretSource());
-  if (!source.read) return InvalidOption("secret_source needs a read function");
+  if (!source.read) return MalformedError("secret_source needs a read function");
   const auto unusable = [&](const Error& error) {
-    return InvalidOption("cannot use the Secret in '" + source.name + "': " + error.message);
+    return MalformedError("cannot use the Secret in '" + source.name + "': " + error.message);
   };
   Result<Secret> secret = ReadSecret(source, /*after_failure=*/false);
   if (!secret.ok()) return unusable(secret.error());
@@ -60,10 +56,10 @@ Result<std::shared_ptr<Dispatcher>> OpenDispatcher(const std::vector<std::string
     if (!opened.ok()) return opened.error();
     secrets = *std::move(opened);
   }
-  if (routers.empty()) return InvalidOption("at least one router address is required");
-  if (options.timeout.count() <= 0) return InvalidOption("timeout must be positive");
+  if (routers.empty()) return MalformedError("at least one router address is required");
+  if (options.timeout.count() <= 0) return MalformedError("timeout must be positive");
   if (options.max_calls_in_flight == 0 || options.max_bytes_in_flight == 0)
-    return InvalidOption("max_calls_in_flight and max_bytes_in_flight must be positive");
+    return MalformedError("max_calls_in_flight and max_bytes_in_flight must be positive");
   for (const auto& [key, value] : options.metadata) {
     if (auto error = CheckMetadata(key, value)) return *std::move(error);
   }

@@ -155,6 +155,10 @@ Error MismatchError() {
   return MakeError(grpc::INTERNAL, "", "the router's response does not match the call");
 }
 
+Error MalformedError(std::string message) {
+  return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED", std::move(message));
+}
+
 Error ClosedError() { return MakeError(grpc::CANCELLED, "", "the client is closed"); }
 
 Error ForkedError() {

@@ -16,6 +16,8 @@ Error FromMessage(const api::v1::Error& message);
 // Takes the reason and the metadata from the google.rpc.ErrorInfo in the status details.
 Error FromGrpc(const grpc::Status& status);
 
+// For a wrong argument or option, which the client rejects before it sends anything.
+Error MalformedError(std::string message);
 Error ClosedError();
 Error MismatchError();
 Error ForkedError();

@@ -45,8 +45,7 @@ Result<api::v1::RequestId> ParseRequestId(std::string_view text) {
   id.set_expires_at_millis(TakeIdField<std::uint64_t>(&rest, 10));
   // An ID has one text form, so the comparison finds every kind of damage.
   if (id.client() != 0 && FormatRequestId(id) == text) return id;
-  return internal::MakeError(
-      grpc::INVALID_ARGUMENT, "MALFORMED",
+  return internal::MalformedError(
       "a request ID must have the form CLIENT-SEQUENCE-TTL-EXPIRY: 16 lowercase hexadecimal digits "
       "that are not all 0, and three decimal numbers");
 }

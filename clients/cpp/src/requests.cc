@@ -74,8 +74,7 @@ const char* BadField(const api::v1::Request& request) {
 
 std::optional<Error> Verdict(const google::protobuf::MessageLite& request, const char* bad_field) {
   if (bad_field != nullptr) {
-    return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED",
-                     std::string(bad_field) + " is not valid UTF-8");
+    return MalformedError(std::string(bad_field) + " is not valid UTF-8");
   }
   if (const std::size_t bytes = request.ByteSizeLong(); bytes > kMaxRequestBytes) {
     return MakeError(grpc::INVALID_ARGUMENT, "TOO_LARGE",
@@ -89,7 +88,7 @@ std::optional<Error> Verdict(const google::protobuf::MessageLite& request, const
 
 std::optional<Error> CheckRequest(const api::v1::Request& request) {
   if (request.call_case() == api::v1::Request::CALL_NOT_SET)
-    return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED", "the request contains no call");
+    return MalformedError("the request contains no call");
   return Verdict(request, BadField(request));
 }
 
@@ -119,8 +118,7 @@ std::optional<Error> CheckRequest(const api::v1::WatchRequest& request) {
 
 std::optional<Error> CheckRequest(const api::v1::RequestId& id) {
   if (id.client() != 0 || id.sequence() == 0) return std::nullopt;
-  return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED",
-                   "the request ID has a sequence and client 0; take an ID from NewRequestId");
+  return MalformedError("the request ID has a sequence and client 0; take an ID from NewRequestId");
 }
 
 WriteFields WriteFieldsOf(api::v1::Request* request) {

@@ -37,9 +37,8 @@ std::string HostPort::ToString() const {
 
 Result<HostPort> ParseAddress(const std::string& address) {
   constexpr std::string_view kScheme = "dns:///";
-  const Error malformed =
-      MakeError(grpc::INVALID_ARGUMENT, "MALFORMED",
-                "a router address must be HOST:PORT or [IPV6]:PORT, but it is '" + address + "'");
+  const Error malformed = MalformedError(
+      "a router address must be HOST:PORT or [IPV6]:PORT, but it is '" + address + "'");
   std::string_view text = address;
   if (text.starts_with(kScheme)) text.remove_prefix(kScheme.size());
   const std::size_t colon = text.rfind(':');

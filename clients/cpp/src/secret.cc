@@ -22,10 +22,6 @@ constexpr int kMaxReadPasses = 5;
 
 using SecretFiles = SecretSource::Files;
 
-Error BadSecret(std::string message) {
-  return MakeError(grpc::INVALID_ARGUMENT, "MALFORMED", std::move(message));
-}
-
 // Every file of a Secret is ASCII, so UTF-16 needs no real decoder.
 std::string PlainText(const std::string& bytes) {
   const bool little = bytes.starts_with("\xFF\xFE");
@@ -44,7 +40,7 @@ Result<SecretFiles> ReadExisting(const std::filesystem::path& directory,
                                  std::initializer_list<std::string> names) {
   std::error_code error;
   if (!std::filesystem::is_directory(directory, error))
-    return BadSecret(error ? error.message() : "it is not a directory");
+    return MalformedError(error ? error.message() : "it is not a directory");
   SecretFiles files;
   for (const std::string& name : names) {
     if (!std::filesystem::exists(directory / name, error) && !error) continue;
@@ -55,29 +51,29 @@ Result<SecretFiles> ReadExisting(const std::filesystem::path& directory,
       bytes.append(block.data(), in.gcount());
     }
     if (bytes.size() > kMaxSecretFileBytes)
-      return BadSecret("the file " + name + " is larger than 1 MiB");
-    if (!in.eof()) return BadSecret("the file " + name + " cannot be read");
+      return MalformedError("the file " + name + " is larger than 1 MiB");
+    if (!in.eof()) return MalformedError("the file " + name + " cannot be read");
     files[name] = std::move(bytes);
   }
   return files;
 }
 
 std::optional<Error> CheckPresent(const SecretFiles& files, const std::string& name) {
-  if (!files.contains(name)) return BadSecret("the file " + name + " is missing");
-  if (files.at(name).empty()) return BadSecret("the file " + name + " is empty");
+  if (!files.contains(name)) return MalformedError("the file " + name + " is missing");
+  if (files.at(name).empty()) return MalformedError("the file " + name + " is empty");
   return std::nullopt;
 }
 
 std::optional<Error> CheckOneLine(const SecretFiles& files, const std::string& name) {
   if (auto error = CheckPresent(files, name)) return error;
   if (std::ranges::none_of(files.at(name), [](unsigned char c) { return c < ' '; })) return {};
-  return BadSecret("the file " + name + " must contain one line of text");
+  return MalformedError("the file " + name + " must contain one line of text");
 }
 
 std::optional<Error> CheckCertificates(const SecretFiles& files, const std::string& name) {
   if (auto error = CheckPresent(files, name)) return error;
   if (AreCertificates(files.at(name))) return std::nullopt;
-  return BadSecret("the file " + name + " must contain complete certificates in PEM format");
+  return MalformedError("the file " + name + " must contain complete certificates in PEM format");
 }
 
 Result<Secret> ParseSecret(const SecretFiles& files) {
@@ -93,13 +89,13 @@ Result<Secret> ParseSecret(const SecretFiles& files) {
     return secret;
   }
   if (!files.contains("tls.crt"))
-    return BadSecret("neither the file password nor the file tls.crt exists");
+    return MalformedError("neither the file password nor the file tls.crt exists");
   if (auto error = CheckCertificates(files, "tls.crt")) return *error;
   if (auto error = CheckPresent(files, "tls.key")) return *error;
   secret.certificate = files.at("tls.crt");
   secret.key = files.at("tls.key");
   if (!IsKeyOf(secret.key, secret.certificate))
-    return BadSecret("the file tls.key is not the unencrypted key of tls.crt");
+    return MalformedError("the file tls.key is not the unencrypted key of tls.crt");
   return secret;
 }
 
@@ -112,7 +108,7 @@ Result<SecretFiles> ReadOneVersion(const std::string& directory) {
     if (previous == *files) return files;
     previous = *std::move(files);
   }
-  return BadSecret("the files keep changing");
+  return MalformedError("the files keep changing");
 }
 
 }  // namespace

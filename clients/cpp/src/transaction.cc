@@ -80,8 +80,7 @@ Transaction& Transaction::Touch(std::string space, std::string key,
 
 Result<api::v1::Request> Transaction::ToRequest() const {
   if (unbounded_delete_) {
-    return internal::MakeError(
-        grpc::INVALID_ARGUMENT, "MALFORMED",
+    return internal::MalformedError(
         "DeleteRange needs a start, an end or a prefix; an empty prefix selects all keys");
   }
   api::v1::Request request;
