@@ -131,18 +131,13 @@ Status Check(Flags* flags) {
   return ApplyBudget(flags);
 }
 
-// Slows the threads that build, verify and compact tables.
+// Makes the threads that build tables and that compact wait for `budget`.
 void PaceThreads(const std::shared_ptr<storage::BackgroundBudget>& budget, Flags* flags) {
   const auto sleep_until = [](SteadyTime time) {
     std::this_thread::sleep_until(std::chrono::steady_clock::time_point(time.time_since_epoch()));
   };
   flags->rocksdb.pause_compaction = [=](std::uint64_t bytes) {
     sleep_until(budget->DrawForCompaction(bytes));
-  };
-  // All replicas verify a table at the same moment. The budget has already paid for that.
-  flags->rocksdb.pause_verification = [](std::uint64_t bytes) {
-    constexpr std::uint64_t kVerificationRate = 256U << 20U;
-    std::this_thread::sleep_for(storage::TimeAtRate(bytes, kVerificationRate));
   };
   flags->node.transfers.tables.pause = [=, pacer = storage::StepPacer(), due = SteadyTime()](
                                            std::uint64_t bytes, std::uint64_t rate) mutable {

@@ -230,7 +230,7 @@ void ShardState::AddTable(const v1::TableFile& table) {
   for (const std::uint32_t bucket : table.keyed_buckets()) kinds_.Add(bucket, RecordKind::kKeyed);
   for (const std::uint32_t bucket : table.keyless_buckets())
     kinds_.Add(bucket, RecordKind::kKeyless);
-  changes_.batch().AddTable({TablePath(table.id()), table.last_key(), table.yields()});
+  changes_.batch().AddTable({TablePath(table.id()), table.last_key()});
 }
 
 void ShardState::FinishBatch() {

@@ -12,7 +12,6 @@ namespace etalon::store {
 struct TableRef {
   std::string path;  // Relative to the root of the node's disk.
   std::string last_key;
-  bool yields = false;  // The store may spread its work on the file over time.
 };
 
 // Changes of a store that take effect together. They act in the order of the calls: a later one

@@ -24,16 +24,6 @@ bool& ThreadReadsExactly() {
   return exact;
 }
 
-struct PausedTable {
-  std::string path;
-  std::function<void(std::uint64_t)> pause;
-};
-
-PausedTable& PausedTableOfThread() {
-  thread_local PausedTable table;
-  return table;
-}
-
 // Shared by a file system and its files.
 struct Descriptors {
   std::shared_ptr<rocksdb::FileSystem> base;
@@ -63,9 +53,6 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext* debug) const override {
     if (ModeOfThread() == ReadMode::kCached) return rocksdb::IOStatus::IOError("not cached");
-    if (const PausedTable& paused = PausedTableOfThread(); paused.pause && paused.path == path_) {
-      paused.pause(size);
-    }
     if (file_) return AsDamage(file_->Read(offset, size, options, result, scratch, debug));
     std::unique_ptr<rocksdb::FSRandomAccessFile> file;
     rocksdb::IOStatus opened = descriptors_->base->NewRandomAccessFile(path_, {}, &file, debug);
@@ -159,12 +146,6 @@ ReadScope::~ReadScope() {
 }
 
 std::optional<ReadMode> ReadScope::Current() { return ModeOfThread(); }
-
-PausedReads::PausedReads(std::string path, std::function<void(std::uint64_t)> pause) {
-  PausedTableOfThread() = {std::move(path), std::move(pause)};
-}
-
-PausedReads::~PausedReads() { PausedTableOfThread() = {}; }
 
 std::shared_ptr<rocksdb::Env> NewTableEnv(const rocksdb::Env& base, std::int64_t max_open_tables) {
   auto descriptors = std::make_shared<Descriptors>();

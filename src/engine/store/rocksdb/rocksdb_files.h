@@ -41,18 +41,6 @@ class ReadScope {
   static std::optional<ReadMode> Current();
 };
 
-// For its lifetime, this thread calls `pause`, unless it is null, with the size of each read of
-// that table.
-class PausedReads {
- public:
-  PausedReads(std::string path, std::function<void(std::uint64_t)> pause);
-  ~PausedReads();
-  PausedReads(const PausedReads&) = delete;
-  PausedReads& operator=(const PausedReads&) = delete;
-  PausedReads(PausedReads&&) = delete;
-  PausedReads& operator=(PausedReads&&) = delete;
-};
-
 // An Env over the files of `base`, in which reads of a table fail in mode kCached, and read ahead
 // into a growing buffer in mode kBulk. Up to `max_open_tables` tables keep a descriptor; any
 // further one is opened for each read. Failed reads are Corruption. Writes pass through

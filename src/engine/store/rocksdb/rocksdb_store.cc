@@ -121,8 +121,7 @@ class RocksDbStore final : public Store {
         database_(std::move(database)),
         monitors_(std::move(monitors)),
         checkpoints_([this] { BeginCheckpoint(); }),
-        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers,
-                options_.pause_verification),
+        writer_(std::in_place, database_, *monitors_.background, *monitors_.frontiers),
         reclaimer_(std::in_place, *database_->db, *monitors_.catalog, *monitors_.background,
                    *monitors_.frontiers,
                    CopyBackfill(*database_, BaseEnv(options_), options_.copy_table_metadata),
@@ -347,7 +346,7 @@ class RocksDbStore final : public Store {
     waiters_.OnAdded();
     if (options_.auto_compactions) reclaimer_->OnTableAdded();
     OnFlusher(
-        [this, file = TableRef{options_.root + '/' + table.path, table.last_key, table.yields},
+        [this, file = TableRef{options_.root + '/' + table.path, table.last_key},
          older_snapshots = changes_.HasOlderViews()] {
           rocksdb::Status status = writer_->AddTable(file, older_snapshots);
           if (status.ok()) monitors_.catalog->Refresh(*database_->db);

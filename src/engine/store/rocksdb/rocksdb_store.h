@@ -40,8 +40,6 @@ struct RocksDbOptions {
   bool nice_compactions = false;
   // Called after each slice of a compaction that may wait (compaction_pace.h). May be null.
   std::function<void(std::uint64_t bytes)> pause_compaction = nullptr;
-  // Called before each read that verifies a table that yields. May be null.
-  std::function<void(std::uint64_t bytes)> pause_verification = nullptr;
   // Tests turn this off to keep the tables that they have prepared.
   bool auto_compactions = true;
   // Gives each table a copy of its metadata (rocksdb_metadata_copy.h). Existing copies are used

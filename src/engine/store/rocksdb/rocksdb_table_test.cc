@@ -65,31 +65,6 @@ class RocksDbTableTest : public ::testing::Test {
   const Model records_ = TableOwner::Records('b', 0, 100);
 };
 
-TEST(RocksDbTablePauses, OnlyTheVerificationOfATableThatYieldsPauses) {
-  std::atomic<std::uint64_t> paused_bytes = 0;
-  RocksDbHarness harness(1);
-  RocksDbOptions options = harness.SmallOptions();
-  options.pause_verification = [&paused_bytes](std::uint64_t bytes) { paused_bytes += bytes; };
-  harness.UseFactory(NewRocksDbFactory(harness.executor(), options));
-  TableOwner owner(harness);
-  owner.Add(TableOwner::Records('b', 0, 10'000));
-  owner.AwaitTables();
-  EXPECT_EQ(paused_bytes, 0U);
-
-  TableRef table = owner.Build(TableOwner::Records('c', 0, 10'000));
-  table.yields = true;
-  Batch batch;
-  batch.AddTable(table);
-  owner.Write(std::move(batch));
-  owner.AwaitTables();
-  EXPECT_GT(paused_bytes.exchange(0), harness.disk().Size(table.path).value() / 2);
-
-  EXPECT_EQ(owner.store().Get(TableOwner::Key('c', 7)).value(), "table");
-  owner.Put(TableOwner::Key('c', 7), "changed");
-  EXPECT_TRUE(owner.Checkpoint().ok());
-  EXPECT_EQ(paused_bytes, 0U);
-}
-
 // RocksDB rewrites each table of the last level that has kept a sequence number.
 TEST_F(RocksDbTableTest, TheCompactionThatACheckpointStartsIsNotRepeated) {
   const auto checkpoint = [this] {

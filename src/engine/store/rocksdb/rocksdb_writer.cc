@@ -185,8 +185,6 @@ rocksdb::Status TableWriter::IngestTable(const TableRef& table, bool older_snaps
   const bool linked = db_.GetEnv()->LinkFile(table.path, link).ok();
   frontiers_.Add(table.last_key + '\0');
   const std::string& path = linked ? link : table.path;
-  // RocksDB holds no lock while it reads the file under this name.
-  const PausedReads verification(path, table.yields ? pause_ : nullptr);
   // Compactions overlook a snapshot at sequence number 0, so the first table needs a number too.
   std::optional<rocksdb::ManagedSnapshot> forces_number;
   if (db_.GetLatestSequenceNumber() == 0) forces_number.emplace(&db_);

@@ -70,14 +70,10 @@ class BackgroundState final : public rocksdb::EventListener {
 // Waits for the disk. One thread at a time may use it.
 class TableWriter {
  public:
-  // `state` and `frontiers` outlive the writer. `pause` is RocksDbOptions::pause_verification.
+  // `state` and `frontiers` outlive the writer.
   TableWriter(std::shared_ptr<const Database> database, BackgroundState& state,
-              Frontiers& frontiers, std::function<void(std::uint64_t)> pause)
-      : database_(std::move(database)),
-        db_(*database_->db),
-        state_(state),
-        frontiers_(frontiers),
-        pause_(std::move(pause)) {}
+              Frontiers& frontiers)
+      : database_(std::move(database)), db_(*database_->db), state_(state), frontiers_(frontiers) {}
 
   // Removes the files that an interrupted Write may have left in the database's directory.
   static rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& dir);
@@ -109,7 +105,6 @@ class TableWriter {
   rocksdb::DB& db_;
   BackgroundState& state_;
   Frontiers& frontiers_;
-  const std::function<void(std::uint64_t)> pause_;
   // After an error, RocksDB may keep obsolete files until deletions are enabled again.
   bool keeps_files_ = false;
   std::deque<std::pair<TableRef, bool>> queued_;  // The arguments of AddTable.
