@@ -139,13 +139,11 @@ void PaceThreads(const std::shared_ptr<storage::BackgroundBudget>& budget, Flags
   flags->rocksdb.pause_compaction = [=](std::uint64_t bytes) {
     sleep_until(budget->DrawForCompaction(bytes));
   };
-  flags->node.transfers.tables.pause = [=, pacer = storage::StepPacer(), due = SteadyTime()](
+  flags->node.transfers.tables.pause = [=, pacer = storage::StepPacer()](
                                            std::uint64_t bytes, std::uint64_t rate) mutable {
     const SteadyTime now = PosixClock().Now();
-    pacer.OnStart(bytes, rate, now);
-    if (bytes != 0) pacer.OnDone(bytes, rate, now - due);
-    due = budget->AfterProbe(std::max(pacer.due(), now));
-    sleep_until(due);
+    pacer.OnStep(bytes, rate, now);
+    sleep_until(budget->AfterProbe(std::max(pacer.due(), now)));
   };
 }
 

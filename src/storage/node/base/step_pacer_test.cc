@@ -22,8 +22,7 @@ class StepPacerTest : public ::testing::Test {
   // Returns the milliseconds from the start of this step to that of the next.
   double Step(Duration took, std::uint64_t rate = kRate) {
     const SteadyTime began = now_;
-    pacer_.OnStart(kBytes, rate, now_);
-    pacer_.OnDone(kBytes, rate, took);
+    pacer_.OnStep(kBytes, rate, now_);
     now_ = std::max(now_ + took, pacer_.due());
     return std::chrono::duration<double, std::milli>(now_ - began).count();
   }
@@ -38,12 +37,6 @@ class StepPacerTest : public ::testing::Test {
 TEST_F(StepPacerTest, EvenStepsHaveEvenIntervals) {
   RunEvenSteps();
   EXPECT_NEAR(Step(milliseconds(1)), 10, 0.01);
-}
-
-TEST_F(StepPacerTest, ASlowStepIsFollowedByALongPauseAndAFastOneByAShortOne) {
-  RunEvenSteps();
-  EXPECT_GT(Step(milliseconds(2)), 30);
-  EXPECT_LT(Step(microseconds(500)), 5);
 }
 
 TEST_F(StepPacerTest, UnevenStepsKeepTheAverageRate) {

@@ -64,8 +64,7 @@ void TableDownload::RequestMore() {
 }
 
 void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
-  pacer_.OnStart(RecordBytesOfPart(table_, size), rate_, context_.Now());
-  if (!timed_) timed_ = {offset, context_.Now()};
+  pacer_.OnStep(RecordBytesOfPart(table_, size), rate_, context_.Now());
   v1::TableMessage message;
   message.mutable_read()->set_offset(offset);
   message.mutable_read()->set_size(size);
@@ -73,12 +72,7 @@ void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
 }
 
 void TableDownload::OnPart(v1::TablePart part) {
-  const std::uint64_t bytes = RecordBytesOfPart(table_, part.data().size());
-  context_.budget.Spend(bytes);
-  if (timed_ && timed_->offset == part.offset()) {
-    pacer_.OnDone(bytes, rate_, context_.Now() - timed_->requested_at);
-    timed_.reset();
-  }
+  context_.budget.Spend(RecordBytesOfPart(table_, part.data().size()));
   downloader_.OnPart(0, part.offset(), std::move(*part.mutable_data()));
 }
 

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 
 #include "env/task_scope.h"
 #include "storage/node/base/downloader.h"
@@ -34,11 +33,6 @@ class TableDownload {
   bool receiving() const { return downloader_.receiving(); }
 
  private:
-  struct TimedPart {
-    std::uint64_t offset = 0;
-    SteadyTime requested_at;
-  };
-
   void RequestMore();
   void Request(std::uint64_t offset, std::uint32_t size);
 
@@ -48,7 +42,6 @@ class TableDownload {
 
   std::uint64_t rate_;
   StepPacer pacer_;
-  std::optional<TimedPart> timed_;  // One requested part at a time is timed for the pacer.
   Downloader downloader_;
   TaskScope timer_;  // For the next request.
 };

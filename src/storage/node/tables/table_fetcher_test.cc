@@ -3,10 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <functional>
 #include <map>
 #include <string>
-#include <vector>
 
 #include "engine/store/memory/memory_table_format.h"
 #include "env/sim/world.h"
@@ -35,17 +33,13 @@ class PacedDownloads {
   }
 
   void AddSender(const NodeName& name, Duration delay) {
-    AddSender(name, [delay](SteadyTime /*now*/) { return delay; });
-  }
-  // `delay` is called for each request.
-  void AddSender(const NodeName& name, const std::function<Duration(SteadyTime)>& delay) {
     world_.AddNode(name);
     AddTables(name, 1);
     world_.SetReceiver(name, [this, name, delay](const NodeName&, Lane, const std::string& bytes) {
       v1::NodeMessage request;
       ASSERT_TRUE(request.ParseFromString(bytes));
       ++parts_[name];
-      world_.After(delay(world_.now()), [this, name, request] { Respond(name, request.table()); });
+      world_.After(delay, [this, name, request] { Respond(name, request.table()); });
     });
   }
 
@@ -93,19 +87,6 @@ TEST(TableFetcherTest, TheRateDoesNotDependOnTheRoundTrip) {
   downloads.AddSender("near", Duration::zero());
   EXPECT_NEAR(downloads.CountParts("distant"), 1260, 70);
   EXPECT_NEAR(downloads.CountParts("near"), 1260, 70);
-}
-
-TEST(TableFetcherTest, ASlowPartDelaysTheNextRequest) {
-  constexpr std::size_t kSlowPart = 200;
-  PacedDownloads downloads;
-  std::vector<SteadyTime> requests;
-  downloads.AddSender("source", [&requests](SteadyTime now) {
-    requests.push_back(now);
-    return std::chrono::milliseconds(requests.size() == kSlowPart ? 6 : 1);
-  });
-  ASSERT_GT(downloads.CountParts("source"), kSlowPart);
-  EXPECT_GT(requests[kSlowPart] - requests[kSlowPart - 1],
-            2 * (requests[kSlowPart - 1] - requests[kSlowPart - 21]) / 20);
 }
 
 TEST(TableFetcherTest, ASenderIsUsedAgainAfterItsRequestsExpired) {
