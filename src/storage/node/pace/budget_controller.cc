@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <utility>
 
 #include "engine/transfer/move_pace.h"
 #include "storage/node/base/background_budget.h"
@@ -96,10 +97,15 @@ void BudgetController::OnSample(const Sample& sample) {
   const bool idle = work < unit_ / 2;
   // Every tick measures the baseline now, so it can average over a longer time than in a probe.
   if (idle) AddToBaseline(sample, BackgroundBudget::kProbePeriod);
-  if (idle || !serves_calls()) {
+  const bool was_controlling = std::exchange(controlling_, !idle && serves_calls());
+  if (!controlling_) {
     rate_ = StartingRate();
-    // Work that starts next must not be blamed for earlier delays.
-    recent_.seconds = recent_.calls * baseline_.MeanLatency();
+  } else if (!was_controlling) {
+    // Work that starts must not be blamed for earlier delays. Nor may it hide behind those of an
+    // earlier load, such as an import, which the baseline remembers for longer.
+    const double latency = std::min(usual, recent_.MeanLatency());
+    baseline_.seconds = baseline_.calls * latency;
+    recent_.seconds = recent_.calls * latency;
   } else {
     // The work follows a cut with a delay, during which its harm must not cut the budget again.
     // Queues grow faster than their load, so the harm is assumed to fall with the square.

@@ -53,6 +53,7 @@ class BudgetController {
   Load baseline_;  // Without background work.
   double work_rate_ = 0;
   double rate_;
+  bool controlling_ = false;  // Whether the last sample had both work and calls.
 };
 
 }  // namespace etalon::storage

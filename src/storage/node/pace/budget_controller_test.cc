@@ -165,6 +165,15 @@ TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotLetItOvershoot) {
   EXPECT_LT(host_.Run(30).highest, host_.Ideal() * 1.6);
 }
 
+TEST_P(BudgetControllerTest, AnImportBeforeAMoveDoesNotLetItOvershoot) {
+  host_.service *= 20;
+  host_.Run(30);
+  host_.service /= 20;
+  host_.Run(3);
+  host_.moving = true;
+  EXPECT_LT(host_.Run(30).highest, host_.Ideal() * 1.6);
+}
+
 TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotSlowItsStart) {
   host_.Run(30);
   host_.Stall();
