@@ -21,7 +21,7 @@ constexpr double kLeastSlowdown = 0.1;
 constexpr double kLightLoadAllowance = 0.5;
 constexpr double kLightCallRate = 10;
 // Above 1, the time that all calls together may lose shrinks as the load grows.
-constexpr double kLightnessExponent = 1.35;
+constexpr double kLightnessExponent = 1.4;
 
 // In units. The top of the range counts as unlimited, so that one slow call does not end that
 // state. A budget below the range would not slow a move any further.

@@ -45,7 +45,7 @@ class LoadedHost {
   }
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
-    const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.35));
+    const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.4));
     double rate = 0;
     while (service * rate / (capacity - rate) <
            (service + round_trip + light) * std::max(0.65 / (1 + rate / 20), 0.1)) {
