@@ -106,7 +106,6 @@ Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
   const v1::TableFile& file = table->file;
   TableRecorder recorder(*options.format, bytes, *table);
   const auto pause = table->rate != 0 ? options.pause : nullptr;
-  if (pause) pause(0, table->rate);
   std::uint64_t paused_at = 0;
   const auto take = [&](std::string_view key, std::string_view value) {
     const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();

@@ -25,7 +25,7 @@ struct TableOptions {
   std::uint64_t max_bytes = 16U << 20U;
   std::uint32_t part_bytes = 512U << 10U;  // Of a file in one message. Half if its move is slowed.
   // Spreads a build over time, at the `rate` of its table. Each build makes a copy of it, and calls
-  // that in the read pool at the start and after each slice of `bytes`. May be null.
+  // that in the read pool after each slice of `bytes`. May be null.
   std::function<void(std::uint64_t bytes, std::uint64_t rate)> pause = nullptr;
 
   std::uint32_t format_id() const { return format ? format->id() : 0; }
