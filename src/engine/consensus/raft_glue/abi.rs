@@ -18,11 +18,7 @@ impl<T> View<T> {
         View { data: s.as_ptr(), size: s.len() }
     }
     pub fn slice(&self) -> &[T] {
-        if self.size == 0 {
-            &[]
-        } else {
-            unsafe { std::slice::from_raw_parts(self.data, self.size) }
-        }
+        if self.size == 0 { &[] } else { unsafe { std::slice::from_raw_parts(self.data, self.size) } }
     }
 }
 

@@ -11,10 +11,10 @@ use raft::eraftpb::{
     ConfChangeSingle, ConfChangeType, ConfChangeV2, ConfState, Entry, EntryType, HardState, Message, MessageType,
     Snapshot,
 };
-use raft::{Config, ProgressState, RaftState, RawNode, Ready, SnapshotStatus, StateRole, CAMPAIGN_TRANSFER};
+use raft::{CAMPAIGN_TRANSFER, Config, ProgressState, RaftState, RawNode, Ready, SnapshotStatus, StateRole};
 use std::collections::VecDeque;
 use std::ffi::c_void;
-use storage::{conf_state, Log, BARE};
+use storage::{BARE, Log, conf_state};
 
 fn c_members(cs: &ConfState) -> CMembers {
     CMembers { voters: View::of(&cs.voters), learners: View::of(&cs.learners) }
@@ -137,11 +137,11 @@ impl Node {
         self.sole &= ids.into_iter().all(|v| v == id);
     }
     fn note_entry(&mut self, e: &Entry) {
-        if e.entry_type == EntryType::EntryConfChangeV2 as i32 {
-            if let Ok(cc) = ConfChangeV2::decode(&e.data[..]) {
-                let added = cc.changes.iter().filter(|c| c.change_type == ConfChangeType::AddNode as i32);
-                self.note_voters(added.map(|c| c.node_id));
-            }
+        if e.entry_type == EntryType::EntryConfChangeV2 as i32
+            && let Ok(cc) = ConfChangeV2::decode(&e.data[..])
+        {
+            let added = cc.changes.iter().filter(|c| c.change_type == ConfChangeType::AddNode as i32);
+            self.note_voters(added.map(|c| c.node_id));
         }
     }
     /// The changes of members in the log after the applied index: kinds first, then the few whole entries.
@@ -165,8 +165,7 @@ impl Node {
     fn release(&mut self, number: u64) {
         self.raw.on_persist_ready(number);
         self.durable = self.durable.max(number);
-        while self.held.front().map_or(false, |h| h.number <= number || !h.needs_sync) {
-            let h = self.held.pop_front().unwrap();
+        while let Some(h) = self.held.pop_front_if(|h| h.number <= number || !h.needs_sync) {
             if h.number > number {
                 self.raw.on_persist_ready(h.number);
                 self.durable = h.number;
@@ -176,7 +175,7 @@ impl Node {
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_open(o: &COptions, c: &Callbacks) -> *mut Node {
     let last = (c.last)(c.ctx);
     // The commit index is volatile in Raft: the log may have lost its tail, the state machine may know more.
@@ -251,16 +250,18 @@ pub extern "C" fn raft_open(o: &COptions, c: &Callbacks) -> *mut Node {
     }
     Box::into_raw(n)
 }
-#[no_mangle]
-pub extern "C" fn raft_close(n: *mut Node) {
+/// # Safety
+/// The node must come from `raft_open`, and must not be used again.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raft_close(n: *mut Node) {
     drop(unsafe { Box::from_raw(n) });
 }
 /// The log's `entries` callback adds what it found.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_sink_add(sink: *mut c_void, e: &CEntry) {
     unsafe { &mut *(sink as *mut Vec<Entry>) }.push(entry_of(e));
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_status(n: &Node, out: &mut CStatus) {
     let r = &n.raw.raft;
     let role = match r.state {
@@ -277,7 +278,7 @@ pub extern "C" fn raft_status(n: &Node, out: &mut CStatus) {
         members_pending: r.has_pending_conf() as u32,
     };
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_tick(n: &mut Node) {
     n.ticks += 1;
     if !n.must_not_campaign() {
@@ -292,7 +293,7 @@ pub extern "C" fn raft_tick(n: &mut Node) {
     }
 }
 /// While set, the replica is a follower that never campaigns. It still votes and appends.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_abstain(n: &mut Node, abstain: bool) {
     n.abstains = abstain;
     let r = &mut n.raw.raft;
@@ -301,7 +302,7 @@ pub extern "C" fn raft_abstain(n: &mut Node, abstain: bool) {
     }
 }
 /// Appends entries from the log of another follower, which is more up to date and ends in `last_term`. 1: they do not fit.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_adopt(n: &mut Node, after_term: u64, entries: View<CEntry>, last_term: u64, commit: u64) -> i32 {
     let entries: Vec<Entry> = entries.slice().iter().map(entry_of).collect();
     let r = &mut n.raw.raft;
@@ -318,7 +319,7 @@ pub extern "C" fn raft_adopt(n: &mut Node, after_term: u64, entries: View<CEntry
     r.become_follower(r.term.max(last_term) + replaces as u64, 0);
     r.raft_log.maybe_append(after, after_term, commit, &entries).is_none() as i32
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_campaign(n: &mut Node) {
     // To vote for oneself is a vote too.
     if !n.must_not_campaign() && !n.withholds_vote(&Message::default()) {
@@ -326,7 +327,7 @@ pub extern "C" fn raft_campaign(n: &mut Node) {
     }
 }
 /// The leader steps down by itself, in its term.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_resign(n: &mut Node) {
     if n.is_leader() {
         let term = n.raw.raft.term;
@@ -334,7 +335,7 @@ pub extern "C" fn raft_resign(n: &mut Node) {
     }
 }
 /// The replica becomes a follower of nobody in that term, as if a member had named it.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_raise_term(n: &mut Node, term: u64) {
     if term > n.raw.raft.term {
         n.raw.raft.become_follower(term, 0);
@@ -342,7 +343,7 @@ pub extern "C" fn raft_raise_term(n: &mut Node, term: u64) {
 }
 /// The leader begins a new term, past the silence of the voters, as the receiver of a hand-over does: for one that has
 /// given up its lease. Not while a hand-over is under way.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_reelect(n: &mut Node) {
     if !n.is_leader() || n.raw.raft.lead_transferee.is_some() {
         return;
@@ -356,7 +357,7 @@ pub extern "C" fn raft_reelect(n: &mut Node) {
     let _ = n.raw.step(m);
 }
 /// 0 accepted, 1 not the leader, 2 leadership is being transferred, 3 too much uncommitted.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_propose(n: &mut Node, data: View<u8>, index: &mut u64, term: &mut u64) -> i32 {
     if !n.is_leader() {
         return 1;
@@ -372,7 +373,7 @@ pub extern "C" fn raft_propose(n: &mut Node, data: View<u8>, index: &mut u64, te
     0
 }
 /// kind: 0 voter, 1 remove, 2 learner. 0 accepted, 1 not the leader, 2 transfer, 3 another change is pending, 4 the leader itself.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_change(n: &mut Node, kind: i32, member: u64, context: View<u8>, index: &mut u64) -> i32 {
     if !n.is_leader() {
         return 1;
@@ -400,7 +401,7 @@ pub extern "C" fn raft_change(n: &mut Node, kind: i32, member: u64, context: Vie
     0
 }
 /// To be called for each committed entry of the membership kind, when it is applied.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_apply_change(n: &mut Node, data: View<u8>, out: &mut CMembers, context: &mut View<u8>) -> i32 {
     let Ok(cc) = ConfChangeV2::decode(data.slice()) else { return 1 };
     let Ok(cs) = n.raw.apply_conf_change(&cc) else { return 1 };
@@ -415,7 +416,7 @@ pub extern "C" fn raft_apply_change(n: &mut Node, data: View<u8>, out: &mut CMem
     0
 }
 /// 0 done, 1 dropped, 2 garbage, 3 a snapshot is offered: fetch its data, then raft_install(the same bytes).
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_step(n: &mut Node, bytes: View<u8>, offer: &mut CSnapshot) -> i32 {
     let Ok(m) = Message::decode(bytes.slice()) else { return 2 };
     match m.msg_type() {
@@ -448,12 +449,12 @@ pub extern "C" fn raft_step(n: &mut Node, bytes: View<u8>, offer: &mut CSnapshot
     failed as i32
 }
 /// While set, messages with entries are dropped as if they were lost.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_refuse_entries(n: &mut Node, refuse: bool) {
     n.refuses_entries = refuse;
 }
 /// The data of an offer is complete. 1: nobody leads now, ask again later.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_install(n: &mut Node, bytes: View<u8>) -> i32 {
     let Ok(mut m) = Message::decode(bytes.slice()) else { return 2 };
     let r = &n.raw.raft;
@@ -468,7 +469,7 @@ pub extern "C" fn raft_install(n: &mut Node, bytes: View<u8>) -> i32 {
     n.raw.step(m).is_err() as i32
 }
 /// One Ready. The caller puts entries, snapshot and hard state into its log, readable at once, then calls raft_advance.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_take(n: &mut Node, out: &mut COutput) -> i32 {
     assert!(n.ready.is_none(), "raft_take without raft_advance");
     *out = COutput::default();
@@ -532,7 +533,7 @@ pub extern "C" fn raft_take(n: &mut Node, out: &mut COutput) -> i32 {
     out.messages = View::of(&n.v_messages);
     1
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_advance(n: &mut Node) {
     let Some(rd) = n.ready.take() else { return };
     let number = rd.number();
@@ -541,23 +542,23 @@ pub extern "C" fn raft_advance(n: &mut Node) {
         n.release(number); // nothing to wait for
     }
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_durable(n: &mut Node, number: u64) {
     n.release(number);
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_applied(n: &mut Node, index: u64) {
     n.raw.advance_apply_to(index);
 }
 /// Entries the log answered "not now" for can be read now.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_fetched(n: &mut Node) {
     let contexts = std::mem::take(&mut *n.raw.mut_store().waiting.borrow_mut());
     for c in contexts {
         n.raw.on_entries_fetched(c);
     }
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_transfer(n: &mut Node, to: u64) -> i32 {
     if !n.is_leader() {
         return 1;
@@ -565,7 +566,7 @@ pub extern "C" fn raft_transfer(n: &mut Node, to: u64) -> i32 {
     n.raw.transfer_leader(to);
     (n.raw.raft.lead_transferee != Some(to)) as i32
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_read(n: &mut Node, tag: u64) -> i32 {
     let r = &n.raw.raft;
     if r.leader_id == 0 || (n.is_leader() && !r.commit_to_current_term()) {
@@ -575,7 +576,7 @@ pub extern "C" fn raft_read(n: &mut Node, tag: u64) -> i32 {
     0
 }
 /// 0 found, 1 not the leader or no such member.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_progress(n: &Node, member: u64, out: &mut CProgress) -> i32 {
     let Some(p) = n.raw.raft.prs().get(member).filter(|_| n.is_leader()) else { return 1 };
     let state = match p.state {
@@ -587,7 +588,7 @@ pub extern "C" fn raft_progress(n: &Node, member: u64, out: &mut CProgress) -> i
     0
 }
 /// what: 0 unreachable, 1 snapshot arrived, 2 snapshot failed.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_report(n: &mut Node, member: u64, what: i32) {
     match what {
         0 => n.raw.report_unreachable(member),
@@ -595,7 +596,7 @@ pub extern "C" fn raft_report(n: &mut Node, member: u64, what: i32) {
         _ => n.raw.report_snapshot(member, SnapshotStatus::Failure),
     }
 }
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn raft_abi() -> usize {
     std::mem::size_of::<COutput>() * 1000 + std::mem::size_of::<COptions>() + EntryType::EntryConfChangeV2 as usize
 }

@@ -2,7 +2,7 @@
 use raft::eraftpb::*;
 use raft::storage::MemStorage;
 use raft::*;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 fn logger() -> slog::Logger {
     slog::Logger::root(slog::Discard, slog::o!())
