@@ -66,12 +66,6 @@ function errorJson(error) {
   };
 }
 
-async function all(items) {
-  const list = [];
-  for await (const item of items) list.push(item);
-  return list;
-}
-
 async function commit(request, options) {
   const transaction = client.transaction(shardingKeyOf(request));
   for (const one of request.conditions ?? []) {
@@ -128,16 +122,16 @@ const OPERATIONS = {
     return { records: page.entries.map(entryJson), nextPageToken: page.nextToken };
   },
   scan_range: async (request, options) =>
-    ({ records: (await all(client.scan(shardingKeyOf(request), request.space, { ...options, ...scanOptionsOf(request) }))).map(entryJson) }),
+    ({ records: (await Array.fromAsync(client.scan(shardingKeyOf(request), request.space, { ...options, ...scanOptionsOf(request) }))).map(entryJson) }),
   async scan(request, given) {
     const [space, options] = [request.space || ALL_SPACES, { ...given, ...rangeOf(request), limit: limitOf(request) }];
     if ('bucket' in request) options.bucket = request.bucket;
-    return { records: (await all(request.shardingKey ? client.scan(shardingKeyOf(request), space, options) : client.scanAll(space, options))).map(entryJson) };
+    return { records: (await Array.fromAsync(request.shardingKey ? client.scan(shardingKeyOf(request), space, options) : client.scanAll(space, options))).map(entryJson) };
   },
   call: async (request, options) => ({ resultJson: stringifyJson(await client.call(shardingKeyOf(request), request.function, argsOf(request), options)) }),
   async map_call(request, options, line) {
     const args = [request.function, argsOf(request), line.no_buckets || request.buckets ? { ...options, buckets: request.buckets ?? [] } : options];
-    const results = await (request.write ? client.mapWrite(...args) : all(client.mapCall(...args)));
+    const results = await (request.write ? client.mapWrite(...args) : Array.fromAsync(client.mapCall(...args)));
     return { results: results.map(({ bucket, level, value, error }) => ({ bucket, level, error: error && errorJson(error), resultJson: stringifyJson(value) })) };
   },
   async watch({ resumeToken, ...selection }, options, line) {

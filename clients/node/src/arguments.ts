@@ -63,7 +63,7 @@ export function int64(what: string, value: unknown): bigint {
 export function text(what: string, value: unknown): string {
   if (typeof value !== 'string') throw new TypeError(`${what} must be a string, not ${typeOf(value)}`);
   // UTF-8 would replace it, so different keys would name one record.
-  if (/\p{Surrogate}/u.test(value)) throw new TypeError(`${what} has half of a surrogate pair`);
+  if (!value.isWellFormed()) throw new TypeError(`${what} has half of a surrogate pair`);
   return value;
 }
 

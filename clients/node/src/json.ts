@@ -1,15 +1,13 @@
-/** JSON whose 64-bit integers stay exact. Node.js 20 gives a reviver only the rounded number, so they travel as marked strings. */
-import { randomUUID } from 'node:crypto';
+/** JSON whose 64-bit integers stay exact. */
 import { int64 } from './arguments';
 
-const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+// ESLint checks types with TypeScript 6, which does not declare rawJSON.
+declare const JSON: typeof globalThis.JSON & { rawJSON(text: string): object };
 
 /** Undefined becomes an empty string. It rejects the values that JSON.stringify would change silently. */
 export function stringifyJson(args: unknown): string {
   const text = JSON.stringify(args, (_key, value: unknown) => {
-    if (typeof value === 'bigint') return MARK + String(int64('an integer in a function\'s argument', value));
+    if (typeof value === 'bigint') return JSON.rawJSON(String(int64('an integer in a function\'s argument', value)));
     if (typeof value === 'number' && !Number.isFinite(value)) throw new RangeError(`JSON has no number ${String(value)}`);
     if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) <= 2 ** 64) {
       throw new RangeError('a number beyond 2^53 in a function\'s argument may already be rounded. Pass a bigint');
@@ -19,12 +17,14 @@ export function stringifyJson(args: unknown): string {
     }
     return value;
   }) as string | undefined;
-  return text?.replace(MARKED, '$1') ?? '';
+  return text ?? '';
 }
 
 /** An integer that is not safe becomes a bigint. */
 export function parseJson(text: string): unknown {
+  // A reviver makes parsing several times slower, and shorter integers are safe.
   if (!/\d{16}/.test(text)) return text ? JSON.parse(text) : null;
-  const marked = text.replace(STRING_OR_NUMBER, (token) => (/^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${MARK}${token}"` : token));
-  return JSON.parse(marked, (_key, value: unknown) => (typeof value === 'string' && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value));
+  return JSON.parse(text, (_key, value: unknown, { source = '' }: { source?: string } = {}) => (
+    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value
+  ));
 }

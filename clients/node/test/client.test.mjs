@@ -14,6 +14,7 @@ import * as etalon from '@etalon/client';
 import grpc from '@grpc/grpc-js';
 import { ErrorInfoSchema, StatusSchema } from '../dist/generated/status_details_pb.js';
 import { Store } from '../dist/generated/store_pb.js';
+import { parseJson, stringifyJson } from '../dist/json.js';
 import { Secret } from '../dist/secret.js';
 
 /** Returns a client, and an emitter of its router's calls. */
@@ -107,6 +108,15 @@ test('a clock that is behind is corrected only while no attempt can have been ap
   await client.put('a', 's', 'k', 'v');
   router.prependOnceListener('Put', (_, respond) => respond({ code: grpc.status.UNAVAILABLE }));
   await assert.rejects(client.put('a', 's', 'k', 'v'), etalon.OutcomeUnknownError);
+});
+
+test('JSON keeps 64-bit integers exact, and converts nothing else', () => {
+  const value = { safe: 2 ** 53 - 1, big: [2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)], digits: '9007199254740993', float: 1e300, none: null };
+  const text = '{"safe":9007199254740991,"big":[9007199254740992,9223372036854775807,-9223372036854775808],"digits":"9007199254740993","float":1e+300,"none":null}';
+  assert.equal(stringifyJson(value), text);
+  assert.deepEqual(parseJson(text), value);
+  assert.equal(parseJson(stringifyJson(2n ** 53n + 1n)), 2n ** 53n + 1n);
+  assert.equal(parseJson('9007199254740994.0'), 2 ** 53 + 2);
 });
 
 test('leaving a watch cancels its stream', async (t) => {
