@@ -1,13 +1,13 @@
 # shellcheck shell=bash
 # Installs the tools for the Java and Node.js clients, and builds both. Source it in the repository root, after scripts/deps.sh.
 
-# A JDK or a Node.js that is not Debian's will do.
+# Debian's versions are too old. Tries every tool, so that all missing ones are named at once.
 etalon_java_and_node_install() {
-  local packages=()
-  command -v javac >/dev/null || packages+=(default-jdk-headless)
-  command -v mvn >/dev/null || packages+=(maven)
-  command -v npm >/dev/null || packages+=(nodejs npm)
-  etalon_install "${packages[@]}"
+  local status=0
+  etalon_conda_tool 25 javac openjdk || status=1
+  etalon_conda_tool 3.10 mvn maven || status=1
+  etalon_conda_tool 26 node nodejs || status=1
+  return "$status"
 }
 
 # Maven runs only for seconds, so its JVM is tuned for a short start.
