@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(etalon VERSION 0.4.0 LANGUAGES C CXX)
 
 option(ETALON_WERROR "Warnings are errors" ON)

@@ -12,13 +12,13 @@ set(ETALON_PRECOMPILED <algorithm> <chrono> <cstdint> <deque> <functional> <map>
 set(ETALON_PRECOMPILED_FOR_TESTS <filesystem> <fstream> <thread> <gmock/gmock.h> <gtest/gtest.h>)
 
 # Without optimization, clang compiles tests much faster than GCC. It is selected through ccache, so that CMake still has one compiler.
-find_program(ETALON_TEST_COMPILER clang++-14 DOC "Compiles the tests' own code in a GCC build; OFF leaves that to GCC")
+find_program(ETALON_TEST_COMPILER clang++-22 DOC "Compiles the tests' own code in a GCC build; OFF leaves that to GCC")
 if(ETALON_TEST_COMPILER AND ETALON_CCACHE AND ETALON_USE_CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT ETALON_SANITIZE
    AND NOT CMAKE_CROSSCOMPILING)
   set(ETALON_TEST_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_COMPILER=${ETALON_TEST_COMPILER} CCACHE_DEPEND=1
       ${CMAKE_CXX_COMPILER_LAUNCHER})
   # The options that only GCC knows are still passed.
-  set(ETALON_TEST_OPTIONS -Wno-unknown-warning-option -Qunused-arguments -fpch-instantiate-templates)
+  set(ETALON_TEST_OPTIONS ${ETALON_CLANG_STANDARD_LIBRARY} -Wno-unknown-warning-option -Qunused-arguments -fpch-instantiate-templates)
   # Unlike GCC, clang pays only for those parts of a precompiled header that a source uses.
   list(APPEND ETALON_PRECOMPILED_FOR_TESTS <nlohmann/json.hpp> $<$<BOOL:${ETALON_GRPC}>:<grpcpp/grpcpp.h$<ANGLE-R>>)
 else()

@@ -1,12 +1,15 @@
 # Compiler settings common to every target.
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and the scan would preprocess every source once more.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # An #include leaves out src/, and tests/ in front of sim/.
 set(ETALON_INCLUDE_ROOTS ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests)
+
+include(EtalonStandardLibrary)
 
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
@@ -52,6 +55,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT ETALON_SANITIZE)
 endif()
 set(ETALON_DEBUG_LEVEL ${level} CACHE STRING "Debug information: 0 for none, 1 for line tables, 2 for variables too")
 add_compile_options(-g${ETALON_DEBUG_LEVEL} -fno-omit-frame-pointer)
+# Debian 12's Abseil includes <ciso646>, which is a #warning since C++20.
+add_compile_options(-Wno-cpp)
 if(ETALON_SANITIZE)
   add_compile_options(-fsanitize=${ETALON_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${ETALON_SANITIZE})
@@ -63,6 +68,12 @@ endif()
 
 # Messages are many small objects: with the C library's malloc a call costs about half as much again.
 find_library(ETALON_MALLOC tcmalloc_minimal REQUIRED)
+
+# CMake searches its own prefix too. That of conda-forge has other versions of libraries that Debian's gRPC uses.
+cmake_path(SET cmake_prefix NORMALIZE ${CMAKE_ROOT}/../..)
+if(EXISTS ${cmake_prefix}/conda-meta)
+  list(APPEND CMAKE_IGNORE_PREFIX_PATH ${cmake_prefix})
+endif()
 
 find_package(Threads REQUIRED)
 find_package(GTest REQUIRED)

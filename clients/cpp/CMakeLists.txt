@@ -1,5 +1,5 @@
 # The C++ client. It builds as part of Etalon or on its own, and either way defines etalon::client.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 set(client_sources
     src/balancer.cc src/batch_stream.cc src/changes.cc src/client.cc src/connect.cc src/dispatcher.cc src/errors.cc

@@ -52,6 +52,9 @@ class Build:
         self._root = root
         self._include_roots = (root / "src", root, root / "tests")
         self._generated = directory / "generated"
+        # By itself, clang takes the standard library of the distribution's GCC, which may be too old.
+        libgcc = subprocess.run(["g++", "-print-libgcc-file-name"], capture_output=True, text=True, check=True).stdout
+        self._standard_library = f"--gcc-install-dir={Path(libgcc).parent}"
         self._flags: dict[Path, tuple[str, ...]] = {}
         for entry in json.loads((directory / "compile_commands.json").read_text()):
             source = Path(entry["file"])
@@ -62,7 +65,8 @@ class Build:
 
     def flags_for(self, paths: Iterable[Path]) -> list[str]:
         """The union of the files' flags. One that this build does not compile, such as a fuzz target, adds none."""
-        flags = ["-std=c++20", *(f"-I{path}" for path in self._include_roots), f"-isystem{self._generated}"]
+        flags = ["-std=c++23", self._standard_library, "-Wno-cpp"]
+        flags += [*(f"-I{path}" for path in self._include_roots), f"-isystem{self._generated}"]
         for path in paths:
             flags += self._flags.get(path) or self._flags.get(path.with_suffix(".cc"), ())
         return list(dict.fromkeys(flags))

@@ -29,7 +29,7 @@ etalon_library(
           format/archive_files.h format/replay_plan.h journal/cut.h journal/journal_reader.h journal/journal_replicas.h
           replay/overlay.h replay/replay.h replay/sorted_runs.h restore/destination.h read_ahead.h
   DEPS archive_messages bucket common placement proto router_watch security store
-  LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite::SQLite3
+  LIBS ${ETALON_ZSTD} absl::strings absl::time nlohmann_json::nlohmann_json SQLite3::SQLite3
   TESTS comparison_gate_test.cc format/format_test.cc format/index_test.cc create/pacer_test.cc repository/repository_test.cc
         temp_table_test.cc repository/damage_test.cc format/data_files_test.cc repository/history_test.cc create/packing_test.cc
         export/selection_test.cc repository/dates_test.cc salvage/log_repair_test.cc salvage/salvage_test.cc

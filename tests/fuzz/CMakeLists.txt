@@ -1,4 +1,4 @@
-# libFuzzer targets; only in the asan build (clang 14, ETALON_FUZZ). By hand, for longer:
+# libFuzzer targets; only in the asan build (clang, ETALON_FUZZ). By hand, for longer:
 #   build/asan/fuzz/<name>_fuzz /tmp/corpus tests/fuzz/corpus/<name> -max_total_time=600
 # SANITIZED targets need only libraries that are SANITIZED too (see etalon_library), so CI runs them.
 function(etalon_fuzz)

@@ -40,9 +40,9 @@ extract_released_source() {
 
 if [ -z "$released_bin" ]; then
   extract_released_source
-  # A release may need packages that the current version does not.
+  # A release may need packages that the current version does not. It gets the compiler with which it was released.
   # shellcheck source=/dev/null
-  (cd "$released_source" && . scripts/deps.sh && etalon_install_all && cmake --preset release >/dev/null &&
+  (cd "$released_source" && . scripts/deps.sh && etalon_install_all && CC=/usr/bin/gcc CXX=/usr/bin/g++ cmake --preset release >/dev/null &&
     cmake --build build/release -j "$(nproc)" --target "${released_targets[@]}")
   released_bin=$released_source/build/release/bin
 fi

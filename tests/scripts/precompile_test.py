@@ -16,9 +16,9 @@ class PrecompileTest(unittest.TestCase):
     def test_a_changed_header_reaches_the_program(self) -> None:
         self.check_changes()
 
-    @unittest.skipUnless(shutil.which("clang++-14"), "the build works without clang")
+    @unittest.skipUnless(shutil.which("clang++-22"), "the build works without clang")
     def test_a_changed_header_reaches_a_test_that_clang_compiles(self) -> None:
-        self.check_changes(("env", "CCACHE_COMPILER=clang++-14", "CCACHE_DEPEND=1"), ("env", "CCACHE_DISABLE=1"))
+        self.check_changes(("env", "CCACHE_COMPILER=clang++-22", "CCACHE_DEPEND=1"), ("env", "CCACHE_DISABLE=1"))
 
     def check_changes(self, launcher: tuple[str, ...] = (), header_launcher: tuple[str, ...] = ()) -> None:
         root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()

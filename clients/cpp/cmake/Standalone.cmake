@@ -21,7 +21,10 @@ add_custom_command(
 add_library(etalon_client STATIC ${client_sources} ${messages}.cc)
 set_target_properties(etalon_client PROPERTIES EXPORT_NAME client POSITION_INDEPENDENT_CODE ON UNITY_BUILD ON
                                                UNITY_BUILD_BATCH_SIZE 0)
-target_compile_features(etalon_client PUBLIC cxx_std_20)
+target_compile_features(etalon_client PUBLIC cxx_std_23)
+set_target_properties(etalon_client PROPERTIES CXX_SCAN_FOR_MODULES OFF)
+# Debian 12's Abseil includes <ciso646>, which is a #warning since C++20.
+target_compile_options(etalon_client PRIVATE $<$<CXX_COMPILER_ID:GNU,Clang>:-Wno-cpp>)
 target_include_directories(etalon_client PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                                                 $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_include_directories(etalon_client SYSTEM PUBLIC $<BUILD_INTERFACE:${generated}>)

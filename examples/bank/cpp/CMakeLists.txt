@@ -1,5 +1,5 @@
 # Uses an installed Etalon client, or fetches it if ETALON_GIT_URL is set.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(bank LANGUAGES C CXX)
 
 set(ETALON_GIT_URL "" CACHE STRING "The URL of Etalon's git repository")

@@ -11,8 +11,10 @@ etalon_library(
   TESTS credentials_test.cc inbox_test.cc line_framer_test.cc rest_transport_test.cc tls_test.cc
         testing/certificates.cc testing/hostile_server.cc
   ALONE rest_transport.cc)
+# GCC falsely reports a copy of one byte in the library's container_buffer.
+set_property(SOURCE rest_transport.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-array-bounds)
 if(ETALON_SANITIZE)
   # Debian's library has type information of its own for the templates of its headers: all its streams look wrong.
-  set_source_files_properties(rest_transport.cc PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
+  set_property(SOURCE rest_transport.cc APPEND PROPERTY COMPILE_OPTIONS -fno-sanitize=vptr)
 endif()
 set_property(TEST kube_http PROPERTY ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp")
