@@ -1,4 +1,5 @@
-// A callable held by value that may be moved but not copied (std::move_only_function is C++23).
+// A callable held by value that may be moved but not copied. Unlike std::move_only_function, it
+// keeps the callable at one address, so it may be moved while it runs.
 #pragma once
 
 #include <memory>

@@ -100,11 +100,9 @@ std::vector<ListedSeal> ChainOf(const std::vector<ListedSeal>& seals) {
 }
 
 bool SettlesPredecessor(const SealName& seal, const std::vector<ListedSeal>& seals) {
-  // clang 14 cannot compile the subrange that ranges::equal_range returns.
   const auto number = [](const ListedSeal& each) { return each.name.number; };
-  const auto first = std::ranges::lower_bound(seals, seal.number - 1, {}, number);
-  const auto end = std::ranges::upper_bound(seals, seal.number - 1, {}, number);
-  return end - first == 1 && first->name.id == seal.previous &&
+  const auto predecessors = std::ranges::equal_range(seals, seal.number - 1, {}, number);
+  return predecessors.size() == 1 && predecessors.front().name.id == seal.previous &&
          std::ranges::binary_search(seals, seal, {}, &ListedSeal::name);
 }
 

@@ -20,7 +20,7 @@ struct PersistentMap::Key {
     } else {
       key.copy(reinterpret_cast<char*>(&prefix), key.size());
     }
-    if constexpr (std::endian::native == std::endian::little) prefix = __builtin_bswap64(prefix);
+    if constexpr (std::endian::native == std::endian::little) prefix = std::byteswap(prefix);
   }
   std::string_view text;
   std::uint64_t prefix = 0;
