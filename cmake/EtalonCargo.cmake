@@ -2,7 +2,7 @@
 #
 # ETALON_CARGO        which cargo; otherwise the first new enough one of PATH, ~/.cargo/bin and /usr/bin
 # Without a network: a warm or vendored registry and CARGO_NET_OFFLINE=true in the environment.
-set(ETALON_CARGO_OLDEST 1.85)
+set(ETALON_CARGO_OLDEST 1.100)
 
 function(etalon_cargo_version path out)
   execute_process(COMMAND ${path} --version OUTPUT_VARIABLE text ERROR_QUIET)
@@ -20,10 +20,9 @@ endfunction()
 if(DEFINED ENV{CARGO} AND NOT ETALON_CARGO)
   set(ETALON_CARGO $ENV{CARGO} CACHE FILEPATH "cargo, at least ${ETALON_CARGO_OLDEST}")
 endif()
-find_program(ETALON_CARGO NAMES cargo cargo-${ETALON_CARGO_OLDEST} HINTS ENV PATH PATHS $ENV{HOME}/.cargo/bin /usr/bin
+find_program(ETALON_CARGO NAMES cargo HINTS ENV PATH PATHS $ENV{HOME}/.cargo/bin /usr/bin
              VALIDATOR etalon_cargo_fits DOC "cargo, at least ${ETALON_CARGO_OLDEST}")
-set(how "On Debian 12: apt install cargo-web rustc-web. On Debian 13: apt install cargo rustc. \
-On Ubuntu 24.04: apt install cargo-${ETALON_CARGO_OLDEST} rustc-${ETALON_CARGO_OLDEST}. Elsewhere: https://rustup.rs. Or name one by -DETALON_CARGO=...")
+set(how "Run scripts/deps.sh, install Rust from https://rustup.rs, or name a cargo by -DETALON_CARGO=...")
 if(NOT ETALON_CARGO)
   message(FATAL_ERROR "No cargo of version ${ETALON_CARGO_OLDEST} or newer was found. ${how}")
 endif()

@@ -7,6 +7,9 @@
 FROM debian:12 AS build
 SHELL ["/bin/bash", "-euc"]
 WORKDIR /src
+# scripts/deps.sh installs the compilers with it.
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+ENV PATH=/src/build/tools/bin:$PATH
 COPY scripts/deps.sh scripts/
 RUN . scripts/deps.sh && etalon_install_all && rm -rf /var/lib/apt/lists
 COPY . .

@@ -1,9 +1,17 @@
 #!/usr/bin/env bash
 # Installs what the build needs on Debian 12 or 13 or Ubuntu 24.04, saying so. Sourced by ./run and ./test, or run by itself.
-# Nothing is installed when everything is there. Root or sudo is needed only when something is missing.
+# Nothing is installed when everything is there. Root or sudo is needed only when a Debian package is missing.
+
+# Debian's compilers are too old. If the PATH has no newer ones, they are installed here.
+etalon_tools=${ETALON_TOOLS:-$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)/build/tools}
+etalon_oldest_gcc=16
+etalon_oldest_clang=22
+etalon_oldest_cmake=4.4
+etalon_oldest_python=3.15
+etalon_oldest_rust=1.100
 
 etalon_packages=(
-  cmake ninja-build g++ ccache lld git ca-certificates python3 python3-yaml procps
+  ninja-build g++ ccache lld git ca-certificates procps
   protobuf-compiler libprotobuf-dev libprotozero-dev protobuf-compiler-grpc libgrpc++-dev
   librocksdb-dev libgoogle-perftools-dev nlohmann-json3-dev libyaml-cpp-dev libcli11-dev libfmt-dev libabsl-dev
   zlib1g-dev libcsv-dev libgtest-dev libgmock-dev libbenchmark-dev libcpprest-dev libssl-dev prometheus-cpp-dev
@@ -13,8 +21,7 @@ etalon_packages=(
 etalon_prometheus_packages=(prometheus)
 # One test checks that Debian's old rclone keeps working.
 etalon_s3_packages=(rclone)
-# Before version 22, clang-tidy spends most of its time on checking library headers.
-etalon_clang_packages=(clang-14 libclang-rt-14-dev clang-format-14 clang-tidy-22 libclang-rt-22-dev)
+etalon_clang_packages=(clang-22 clang-tidy-22 libclang-rt-22-dev clang-format-14)
 
 etalon_install() {
   local missing=() package
@@ -36,9 +43,8 @@ etalon_install() {
     >/dev/null || return 1
 }
 
-# Debian 12 is the reference: later releases build and run Etalon, but have no clang 14 for the sanitizers and linters.
+# Debian 12 is the reference: later releases build and run Etalon, but lack the clang packages for the sanitizers and linters.
 etalon_is_debian_12() { grep -qs '^12\.' /etc/debian_version; }
-etalon_is_ubuntu_24_04() { grep -qsx 'UBUNTU_CODENAME=noble' /etc/os-release; }
 
 # etalon_version COMMAND...: prints the version in the first line of the command's output, or nothing.
 etalon_version() {
@@ -47,32 +53,6 @@ etalon_version() {
 
 # etalon_at_least VERSION OLDEST
 etalon_at_least() { sort -C -V <<<"$2"$'\n'"${1:-0}"; }
-
-etalon_oldest_rust=1.85
-
-# Exports CARGO if a recent enough cargo is installed. Ubuntu's versioned cargo would run the default rustc, so it also gets RUSTC.
-etalon_find_cargo() {
-  local candidate candidates=(cargo "${HOME:-/root}/.cargo/bin/cargo" "cargo-$etalon_oldest_rust" /usr/bin/cargo)
-  [ -z "${CARGO:-}" ] || candidates=("$CARGO")
-  for candidate in "${candidates[@]}"; do
-    etalon_at_least "$(etalon_version "$candidate" --version)" "$etalon_oldest_rust" || continue
-    CARGO=$(command -v "$candidate")
-    export CARGO
-    if [[ $CARGO =~ ^(.*)/cargo(-[0-9.]+)$ ]]; then export RUSTC=${RUSTC:-${BASH_REMATCH[1]}/rustc${BASH_REMATCH[2]}}; fi
-    return 0
-  done
-  return 1
-}
-
-# The consensus library is Rust: any cargo from 1.85 on will do; Debian 12 and Ubuntu 24.04 have one beside their old default.
-etalon_cargo() {
-  if etalon_find_cargo || [ -n "${CARGO:-}" ]; then return 0; fi
-  local packages=(cargo rustc)
-  if etalon_is_debian_12; then packages=(cargo-web rustc-web); fi
-  if etalon_is_ubuntu_24_04; then packages=("cargo-$etalon_oldest_rust" "rustc-$etalon_oldest_rust"); fi
-  etalon_install "${packages[@]}" || return
-  etalon_find_cargo || true  # etalon_check_versions explains a cargo that is still too old.
-}
 
 # etalon_tool_problem OLDEST COMMAND...: prints a line if the tool is missing or too old.
 etalon_tool_problem() {
@@ -86,19 +66,78 @@ etalon_tool_problem() {
   fi
 }
 
+# etalon_expose PACKAGE PREFIX: makes the package's commands available in $etalon_tools/bin. PREFIX/bin itself stays off the PATH,
+# where it would lead CMake to the prefix's libraries instead of Debian's.
+etalon_expose() {
+  local bin=$etalon_tools/bin command commands specs
+  mkdir -p "$bin"
+  case $1 in
+    gxx)
+      # This GCC would use the C library of conda-forge, and its programs would load the zlib and zstd of the prefix.
+      specs=$(echo "$2"/lib/gcc/*/*/specs)
+      sed -i "s|-rpath $2/lib|-rpath ${specs%/*}|" "$specs" || return
+      for command in cc c++ gcc g++; do
+        printf '#!/usr/bin/env bash\nexec %q --sysroot=/ "$@"\n' "$2/bin/$(uname -m)-conda-linux-gnu-$command" >"$bin/$command"
+        chmod +x "$bin/$command"
+      done
+      return
+      ;;
+    cmake) commands=(cmake cpack ctest) ;;
+    maven) commands=(mvn) ;;
+    nodejs) commands=(node npm npx) ;;
+    openjdk) commands=(jar java javac javadoc) ;;
+    python) commands=(python3) ;;
+    rust) commands=(cargo cargo-clippy clippy-driver rustc rustdoc) ;;
+  esac
+  for command in "${commands[@]}"; do ln -sf "$2/bin/$command" "$bin/$command" || return; done
+}
+
+# etalon_conda_tool OLDEST COMMAND PACKAGE: if COMMAND is missing or too old, puts that of conda-forge's PACKAGE on the PATH.
+etalon_conda_tool() {
+  local prefix=$etalon_tools/$3-$1 package=$3
+  [ -n "$(etalon_tool_problem "$1" "$2")" ] || return 0
+  if [ ! -e "$prefix/complete" ]; then
+    if ! command -v micromamba >/dev/null; then
+      printf 'etalon:%s. Put it on the PATH, or install micromamba, with which it is installed from conda-forge.\n' \
+        "$(etalon_tool_problem "$1" "$2" | sed 's/^ //')" >&2
+      return 1
+    fi
+    echo "etalon: installing $3 $1 or newer from conda-forge in $prefix" >&2
+    # The package gxx itself would also add the prefix's headers and libraries to every compilation.
+    [ "$3" != gxx ] || package=gxx_impl_linux-$(uname -m | sed s/x86_64/64/)
+    rm -rf "$prefix"
+    timeout 900 micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "$package>=$1" >&2 &&
+      etalon_expose "$3" "$prefix" && touch "$prefix/complete" || return
+  fi
+  export PATH=$etalon_tools/bin:$PATH
+}
+
+# Tries every tool, so that all missing ones are named at once. CXX and CARGO select tools that are not replaced.
+etalon_install_compilers() {
+  [ -z "${ETALON_SKIP_VERSION_CHECK:-}" ] || return 0
+  local status=0
+  # clang takes its standard library from g++.
+  etalon_conda_tool "$etalon_oldest_gcc" g++ gxx || status=1
+  etalon_conda_tool "$etalon_oldest_cmake" cmake cmake || status=1
+  etalon_conda_tool "$etalon_oldest_python" python3 python || status=1
+  # rustup's directory is often on the PATH of login shells only.
+  [ ! -d "${HOME:-/root}/.cargo/bin" ] || [ -z "$(etalon_tool_problem "$etalon_oldest_rust" cargo)" ] ||
+    [ -n "$(etalon_tool_problem "$etalon_oldest_rust" "${HOME:-/root}/.cargo/bin/cargo")" ] || export PATH=${HOME:-/root}/.cargo/bin:$PATH
+  [ -n "${CARGO:-}" ] || etalon_conda_tool "$etalon_oldest_rust" cargo rust || status=1
+  return "$status"
+}
+
 etalon_tool_problems() {
-  local compiler oldest=12 rustc=rustc
+  local compiler oldest=$etalon_oldest_gcc
   read -ra compiler <<<"${CXX:-c++}"
-  if [[ $("${compiler[@]}" --version 2>/dev/null) = *clang* ]]; then oldest=14; fi
+  if [[ $("${compiler[@]}" --version 2>/dev/null) = *clang* ]]; then oldest=$etalon_oldest_clang; fi
   etalon_tool_problem "$oldest" "${compiler[@]}"
-  etalon_tool_problem 3.25 cmake
+  etalon_tool_problem "$etalon_oldest_cmake" cmake
   etalon_tool_problem 1.11 ninja
-  etalon_tool_problem 3.11 python3
+  etalon_tool_problem "$etalon_oldest_python" python3
   etalon_tool_problem 3.21 protoc
-  # rustup's cargo finds its rustc even if neither is on the PATH.
-  if etalon_find_cargo && [ -x "${CARGO%/*}/rustup" ]; then rustc=${CARGO%/*}/rustc; fi
   etalon_tool_problem "$etalon_oldest_rust" "${CARGO:-cargo}"
-  etalon_tool_problem "$etalon_oldest_rust" "${RUSTC:-$rustc}"
+  etalon_tool_problem "$etalon_oldest_rust" "${RUSTC:-rustc}"
 }
 
 # The oldest versions are those of Debian 12. CMake may find a library that pkg-config does not know, so that is left to CMake.
@@ -129,23 +168,17 @@ etalon_check_versions() {
   cat >&2 <<TEXT
 etalon: cannot build on this system:
 $problems
-Debian 12 and 13 have suitable packages, and https://rustup.rs has Rust. PATH, CXX, CARGO and RUSTC select other tools.
+Debian 12 and 13 have suitable libraries, and conda-forge has the tools. PATH, CXX, CARGO and RUSTC select other tools.
 Set ETALON_SKIP_VERSION_CHECK=1 to try anyway.
 TEXT
   return 1
 }
 
-# The linters of ./test lint, except go vet, which comes with Go. Debian 12 has no ruff, so ruff and mypy come from PyPI.
+# The linters of ./test lint, except go vet, which comes with Go, and those that scripts/python.sh installs.
 etalon_lint_install() {
-  etalon_install "${etalon_clang_packages[@]}" shellcheck python3-venv || return
-  local venv=build/lint/venv pinned=scripts/lint/requirements.txt
-  if ! cmp -s "$pinned" "$venv/requirements.txt"; then
-    echo "etalon: installing ruff and mypy into $venv"
-    /usr/bin/python3 -m venv --clear "$venv" && "$venv/bin/pip" install -q --only-binary :all: --no-deps -r "$pinned" &&
-      cp "$pinned" "$venv/requirements.txt" || return
-  fi
+  etalon_install "${etalon_clang_packages[@]}" shellcheck || return
   scripts/lint/lint.py --list "$@" 2>/dev/null | grep -q '^rust ' || return 0
-  "${CARGO:-cargo}" clippy --version &>/dev/null || rustup component add clippy 2>/dev/null || etalon_install rust-web-clippy
+  "${CARGO:-cargo}" clippy --version &>/dev/null || rustup component add clippy
 }
 
 etalon_install_all() {
@@ -153,11 +186,12 @@ etalon_install_all() {
     echo "etalon: this is not Debian; install the packages listed in scripts/deps.sh manually" >&2
     return 0
   }
-  etalon_install "${etalon_packages[@]}" && etalon_cargo
+  etalon_install "${etalon_packages[@]}" && etalon_install_compilers
 }
 
 if [ "${BASH_SOURCE[0]}" = "$0" ]; then
   etalon_install_all || exit
   etalon_check_versions || exit
-  if etalon_is_debian_12; then etalon_install "${etalon_clang_packages[@]}"; fi
+  if etalon_is_debian_12; then etalon_install "${etalon_clang_packages[@]}" || exit; fi
+  [[ $PATH != *"$etalon_tools/bin:"* ]] || echo "etalon: before you run cmake yourself, put $etalon_tools/bin first on the PATH"
 fi

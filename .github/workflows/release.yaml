@@ -12,6 +12,8 @@ jobs:
     - uses: actions/checkout@v7
     - if: github.ref_type == 'tag'
       run: scripts/release version "$GITHUB_REF_NAME"
+    # scripts/release installs Python, Java, Maven and Node.js with it.
+    - run: docker run --rm --entrypoint cat mambaorg/micromamba:2 /bin/micromamba | sudo install /dev/stdin /usr/local/bin/micromamba
     - run: scripts/release portable build/dist
     - uses: actions/upload-artifact@v7
       with: {name: portable, path: build/dist, if-no-files-found: error}
@@ -23,7 +25,8 @@ jobs:
         - {architecture: amd64, runner: ubuntu-24.04}
         - {architecture: arm64, runner: ubuntu-24.04-arm}
     runs-on: ${{ matrix.runner }}
-    container: {image: 'debian:12', options: --init}
+    # Debian 12 with micromamba, with which ./run installs the compilers.
+    container: {image: 'mambaorg/micromamba:2-debian12', options: --init --user root}
     timeout-minutes: 120
     steps:
     - uses: actions/checkout@v7

@@ -6,11 +6,9 @@ set(ETALON_CARGO_TARGET ${PROJECT_SOURCE_DIR}/build/cargo-glue CACHE PATH "CARGO
 set(glue ${CMAKE_CURRENT_SOURCE_DIR}/raft_glue)
 set(glue_library ${ETALON_CARGO_TARGET}/release/libraft_glue.a)
 set(cargo_environment CARGO_TARGET_DIR=${ETALON_CARGO_TARGET})
-# Ubuntu's versioned cargo would run the default rustc. The build must also work in a shell that has not set RUSTC.
+# The build must also work in a shell that has not set RUSTC.
 if(DEFINED ENV{RUSTC})
   list(APPEND cargo_environment RUSTC=$ENV{RUSTC})
-elseif(ETALON_CARGO MATCHES "^(.*)cargo(-[0-9.]+)$")
-  list(APPEND cargo_environment RUSTC=${CMAKE_MATCH_1}rustc${CMAKE_MATCH_2})
 endif()
 set(cargo ${CMAKE_COMMAND} -E env ${cargo_environment} ${ETALON_CARGO})
 
