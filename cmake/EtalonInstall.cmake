@@ -2,7 +2,16 @@
 include(GNUInstallDirs)
 
 # The operator's local platform finds the storage and the router in its own directory.
-install(TARGETS etalon-storage etalon-router etalon-sidecar etalon-operator etalonctl)
+set(installed_programs etalon-storage etalon-router etalon-sidecar etalon-operator etalonctl)
+install(TARGETS ${installed_programs})
+
+# The distribution's own C++ library is too old for the programs.
+foreach(library ${ETALON_GCC_RUNTIME})
+  cmake_path(GET library FILENAME name)
+  file(REAL_PATH ${library} file)
+  install(FILES ${file} DESTINATION lib/etalon RENAME ${name})
+  set_target_properties(${installed_programs} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/etalon)
+endforeach()
 
 # kubectl finds plugins by their file name. The link is relative, so the installed tree can be moved.
 file(CREATE_LINK etalonctl ${PROJECT_BINARY_DIR}/kubectl-etalon SYMBOLIC)

@@ -13,7 +13,7 @@ and writes an archive for `ctr -n k8s.io images import storage.tar`, `docker loa
 
 Further files are FILE:PATH, links TARGET:PATH. --files prints what is inside, with sizes, which is all that an image has.
 --sbom writes a list in the format of CycloneDX, for scanners: the Debian package and version of each library, loaded or linked
-into the program, the Lua that it contains, and the crates of each --crates Cargo.lock.
+into the program, GCC's own libraries, the Lua that it contains, and the crates of each --crates Cargo.lock.
 """
 
 import argparse
@@ -49,6 +49,11 @@ def libraries(path):
     if missing:
         raise SystemExit(f"{path} needs libraries that are not on this machine: {', '.join(missing)}")
     return re.findall(r"(/\S+) \(0x", out.stdout)
+
+
+def is_gcc_runtime(library: str) -> bool:
+    """Whether the library comes from a GCC that is not the distribution's."""
+    return os.path.basename(library) in ("libstdc++.so.6", "libgcc_s.so.1") and not library.startswith(("/lib", "/usr/lib"))
 
 
 def converters(path: str, loaded: list[str]) -> list[str]:
@@ -172,7 +177,7 @@ def lock_file(path: str) -> str:
     return moved if os.path.exists(moved) and not os.path.exists(path) else path
 
 
-def sbom(tag, program, own, contained, locks, go_programs=()):
+def sbom(tag, program, own, contained, locks, go_programs=(), runtime=()):
     """CycloneDX 1.5. own: path in the image -> bytes of what came from no package; contained: see contained_packages."""
     def component(name, version, kind):
         url = f"pkg:{kind}/{name}@{urllib.parse.quote(version)}"
@@ -184,6 +189,7 @@ def sbom(tag, program, own, contained, locks, go_programs=()):
     parts.append(package_metadata.system_component())
     parts += [package_metadata.package_component(package, places) for package, places in contained.items()]
     parts += package_metadata.lua_components(own[program[1:]])
+    parts += [package_metadata.gcc_component(library) for library in sorted(runtime)]
     for source, module, release in go_programs:
         modules = {**package_metadata.go_modules(content(source, strip=False)), module: release}
         parts += [component(*each, "golang") for each in sorted(modules.items())]
@@ -218,6 +224,7 @@ def main():
     program = "/bin/" + os.path.basename(args.program)
     files = {path: (text.encode(), 0o644) for path, text in FIXED.items()}
     loaded = set()
+    runtime = set()
     packaged = {source: "/bin/" + os.path.basename(source) for source in args.debian_program}
     loaded.update(packaged.values())
     for named in [f"{args.program}:{program}", *(f"{source}:{path}" for source, path in packaged.items()), *args.file]:
@@ -228,8 +235,13 @@ def main():
         files[path[1:]] = (content(source, args.strip), mode)
         needed = libraries(source) if mode == 0o755 else []
         for library in needed + converters(source, needed):
-            files[library[1:]] = (content(library, args.strip), 0o755)
-            loaded.add(library)
+            if is_gcc_runtime(library):
+                # The image has no ld.so.cache, so its loader searches only the standard directories.
+                files["usr/lib/" + os.path.basename(library)] = (content(library, args.strip), 0o755)
+                runtime.add(library)
+            else:
+                files[library[1:]] = (content(library, args.strip), 0o755)
+                loaded.add(library)
     for source, _, _ in args.go_program:
         files["bin/" + os.path.basename(source)] = (content(source, strip=False), 0o755)
     links = {path.lstrip("/"): target for target, _, path in (link.partition(":") for link in args.link)}
@@ -254,7 +266,7 @@ def main():
         out.write(data)
     if args.sbom:
         with open(args.sbom, "w", encoding="utf-8") as out:
-            out.write(sbom(args.tag, program, own, contained, args.crates, args.go_program))
+            out.write(sbom(args.tag, program, own, contained, args.crates, args.go_program, runtime))
     if args.files:
         for path, (part, _) in sorted(files.items()):
             print(f"{len(part):>10}  /{path}")

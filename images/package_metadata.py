@@ -73,6 +73,18 @@ def lua_components(program: bytes) -> list[dict[str, object]]:
              "cpe": f"cpe:2.3:a:lua:lua:{version}:*:*:*:*:*:*:*"}]
 
 
+def gcc_component(library: str) -> dict[str, object]:
+    """Returns the CycloneDX component of a runtime library of a GCC that no Debian package provides."""
+    # GCC compiles its libraries itself, and leaves its version in them. Only the C library's start files are older.
+    found = re.findall(rb"GCC: \([^)\0]*\) (\d+)\.(\d+)\.(\d+)", Path(library).read_bytes())
+    if not found:
+        raise SystemExit(f"{library} does not name the version of its GCC")
+    version = ".".join(map(str, max(tuple(map(int, numbers)) for numbers in found)))
+    name = Path(library).name.partition(".")[0]
+    return {"type": "library", "name": name, "version": version, "purl": f"pkg:generic/{urllib.parse.quote(name)}@{version}",
+            "cpe": f"cpe:2.3:a:gnu:gcc:{version}:*:*:*:*:*:*:*"}
+
+
 def _distribution() -> tuple[str, str]:
     release = platform.freedesktop_os_release()
     # Debian testing and unstable have no version.

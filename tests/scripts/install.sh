@@ -18,9 +18,12 @@ fail() {
 
 # check_tree PREFIX: everything is installed there, and the example collection stores a record.
 check_tree() {
-  local prefix=$1 data=$1.data program
+  local prefix=$1 data=$1.data program library
   for program in etalon-storage etalon-router etalon-sidecar etalon-operator etalonctl kubectl-etalon; do
     "$prefix/bin/$program" --help >/dev/null || fail "$prefix/bin/$program does not run"
+    # The loader of this machine may know a newer C++ library than that of another machine.
+    library=$(realpath "$(ldd "$prefix/bin/$program" | awk '$1 == "libstdc++.so.6" {print $3}')")
+    [[ $library = "$prefix"/* ]] || dpkg-query --search "$library" >/dev/null || fail "$program needs $library, which is not installed with it"
   done
   [ "$(readlink "$prefix/bin/kubectl-etalon")" = etalonctl ] || fail "kubectl-etalon is not a relative link to etalonctl"
   grep -q 'Apache License' "$prefix/share/doc/etalon/copyright" || fail "the licence is missing"
@@ -48,9 +51,10 @@ dpkg-deb --contents "$package" >contents
 if grep -vE '^(drwxr-xr-x|-rwxr-xr-x|-rw-r--r--|lrwxrwxrwx) root/root ' contents; then fail "wrong owners or modes"; fi
 dpkg-deb --extract "$package" unpacked
 
-# Every library that a program links directly must come from a package that the .deb depends on.
+# Every library that a program links directly must be in the .deb, or in a package that it depends on.
 depends=$(dpkg-deb --field "$package" Depends)
 while read -r library; do
+  [ ! -f "unpacked/usr/lib/etalon/$library" ] || continue
   owner=$(dpkg-query --search "*/$library" | sed -nE "s/^([^ :]+):$(dpkg --print-architecture): .*/\1/p" | sort -u)
   tr -s ',| ' '\n' <<<"$depends" | grep -xF -- "$owner" >/dev/null || fail "$library of '$owner' is not in Depends: $depends"
 done < <(objdump -p unpacked/usr/bin/* | awk '$1 == "NEEDED" {print $2}' | sort -u)

@@ -131,6 +131,13 @@ class ScannerMetadataTest(DatabaseTest):
         os.utime(self.program, (0, self.static.stat().st_ctime + 1))
         self.assertEqual(self.components()["lua"]["cpe"], "cpe:2.3:a:lua:lua:5.4.9:*:*:*:*:*:*:*")
 
+    def test_the_library_of_another_gcc_is_where_the_loader_looks_and_in_the_sbom(self):
+        library = self.database / "libstdc++.so.6"
+        library.write_text("GCC: (GNU) 4.8.5 20150623\0GCC: (conda-forge gcc 16.2.0-7) 16.2.0\0")
+        make_image.libraries.return_value.append(str(library))
+        self.assertEqual(self.make()["usr/lib/libstdc++.so.6"], library.read_text())
+        self.assertEqual(self.components()["libstdc++"]["cpe"], "cpe:2.3:a:gnu:gcc:16.2.0:*:*:*:*:*:*:*")
+
     def test_an_image_needs_no_dpkg(self):
         with mock.patch.dict(os.environ, PATH=str(self.database)):
             self.assertEqual(self.listed_packages(), [])
