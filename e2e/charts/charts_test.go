@@ -106,7 +106,7 @@ func wantText(t *testing.T, text string, parts ...string) {
 }
 
 func TestGeneratedIsCurrent(t *testing.T) {
-	if out, err := exec.CommandContext(t.Context(), "python3", chart("render.py"), "--check").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), cluster.Python(), chart("render.py"), "--check").CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -125,6 +125,17 @@ func Root() (string, error) {
 	return "", err
 }
 
+// Python is the interpreter of build/venv, or that of the PATH if scripts/python.sh has not run. The PATH alone will not do,
+// because sudo replaces it.
+func Python() string {
+	if root, err := Root(); err == nil {
+		if python, err := exec.LookPath(filepath.Join(root, "build", "venv", "bin", "python3")); err == nil {
+			return python
+		}
+	}
+	return "python3"
+}
+
 // Built is the path of something that e2e/build makes.
 func Built(name string) (string, error) {
 	root, err := Root()

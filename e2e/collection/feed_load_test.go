@@ -16,6 +16,7 @@ import (
 	"time"
 
 	etalon "etalon.dev/clients/go"
+	"etalon.dev/e2e/cluster"
 )
 
 const counterModule = `return {
@@ -144,7 +145,7 @@ func (r *feedReaders) start() {
 			r.checkCounters(ctx)
 			return
 		}
-		mirror := exec.CommandContext(ctx, "/usr/bin/python3", "-B", program, filepath.Join(r.scratch, "db"), address, "--consumer", "sqlite")
+		mirror := exec.CommandContext(ctx, cluster.Python(), "-B", program, filepath.Join(r.scratch, "db"), address, "--consumer", "sqlite")
 		mirror.Env = append(os.Environ(), "PYTHONPATH="+library, "ETALON_SECRET_DIR="+r.secret)
 		out, err := mirror.CombinedOutput()
 		// After a gap, it would copy the collection again.
@@ -183,7 +184,7 @@ func (r *feedReaders) mirrored() (records map[string]string) {
 	const query = `import json, sqlite3, sys
 rows = sqlite3.connect(sys.argv[1]).execute("SELECT sharding_key, space, key, value FROM live")
 json.dump({f"{owner}/{space}/{key.decode()}": value.decode() for owner, space, key, value in rows}, sys.stdout)`
-	out, err := exec.CommandContext(r.ctx, "/usr/bin/python3", "-c", query, filepath.Join(r.scratch, "db")).Output()
+	out, err := exec.CommandContext(r.ctx, cluster.Python(), "-c", query, filepath.Join(r.scratch, "db")).Output()
 	if err != nil || json.Unmarshal(out, &records) != nil {
 		r.t.Fatalf("reading the mirror: %v", err)
 	}

@@ -90,7 +90,7 @@ func TestPrometheus(t *testing.T) {
 		return len(query(`etalon_operator_leader == 1`)) > 0 && len(query(`etalon_router_buckets{availability="available_rw"} == 3000`)) > 0
 	})
 	o.eventually("the busiest buckets are measured", func() bool { return len(query("etalon_busiest_bucket_calls_per_second")) > 0 })
-	live := exec.CommandContext(o.ctx, "python3", filepath.Join(root, "tests/scripts/monitoring_test.py"), "Live")
+	live := exec.CommandContext(o.ctx, cluster.Python(), filepath.Join(root, "tests/scripts/monitoring_test.py"), "Live")
 	live.Env = append(os.Environ(), "ETALON_PROMETHEUS=http://"+address+":9090", "ETALON_COLLECTION="+o.ns+"/orders")
 	if out, err := live.CombinedOutput(); err != nil {
 		o.t.Errorf("dashboards and rules: %v\n%s", err, out)

@@ -28,7 +28,7 @@ func TestTutorial(t *testing.T) {
 	}
 	for name, program := range map[string][]string{
 		"go":     {filepath.Join(root, "build/e2e/bin/bank")},
-		"python": {"/usr/bin/python3", "-B", filepath.Join(root, "examples/bank/python/bank.py")},
+		"python": {cluster.Python(), "-B", filepath.Join(root, "examples/bank/python/bank.py")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newNamespaceNamed(t, "tutorial-"+name)

@@ -117,7 +117,7 @@ class FeedAcceptance : public ::testing::Test {
   void StartPython() {
     if (!Full()) return;
     const auto process = controller::Spawn(
-        {.command = {"/usr/bin/python3", Python(), File("db"),
+        {.command = {"/usr/bin/env", "python3", Python(), File("db"),
                      fmt::to_string(fmt::join(Routers(), ",")), "--consumer", "sqlite"},
          .log_path = File("log"),
          .die_with_parent = true});
@@ -133,7 +133,7 @@ class FeedAcceptance : public ::testing::Test {
   }
   void ExpectInPython(const FeedRecords& expected) const {
     const std::string query = fmt::format(
-        "/usr/bin/python3 -c 'import json, sqlite3, sys; json.dump([[[o, s, k.decode()], "
+        "python3 -c 'import json, sqlite3, sys; json.dump([[[o, s, k.decode()], "
         "v.decode()] for o, s, k, v in sqlite3.connect(sys.argv[1]).execute(sys.argv[2])], "
         "sys.stdout)' '{}' 'SELECT sharding_key, space, key, value FROM live'",
         File("db"));

@@ -1,4 +1,5 @@
 # Tests of the real programs as processes on this machine, and of what the documentation says.
+# They run the python3 of the PATH, where ./test puts that of build/venv. The one that CMake finds may lack the libraries.
 if(ETALON_GRPC)
   add_test(NAME programs.bad_input COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs.sh ${PROJECT_BINARY_DIR}/bin)
   add_test(NAME programs.show COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/show.sh ${PROJECT_BINARY_DIR}/bin few)
@@ -16,7 +17,7 @@ if(ETALON_GRPC)
   set_tests_properties(docs.examples docs.grpcurl programs.show programs.show.whole_index PROPERTIES RESOURCE_LOCK fixed_ports)
 
   # ./test clients installs what these need, sets ETALON_GO and builds the adapters.
-  set(python env PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=clients/python/src /usr/bin/python3)
+  set(python env PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=clients/python/src python3)
   add_test(NAME clients.go COMMAND sh -c [["${ETALON_GO:-go}" -C clients/go test ./...]])
   add_test(NAME clients.python_generated COMMAND ${python} clients/python/generate.py --check)
   add_test(NAME clients.python COMMAND ${python} -m unittest discover -s clients/python/tests -p *_test.py)
@@ -34,33 +35,32 @@ if(ETALON_GRPC)
 endif()
 
 # The protocol of the transfer, state by state: needs no program of ours.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-add_test(NAME docs.model COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/model/check.py)
+add_test(NAME docs.model COMMAND python3 ${PROJECT_SOURCE_DIR}/tests/model/check.py)
 set_tests_properties(docs.model PROPERTIES LABELS docs TIMEOUT 900 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 # The pages that are made from the definition and the protos are current, and the protos took nothing back.
-add_test(NAME docs.reference COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/scripts/reference.py --check)
-add_test(NAME docs.protos COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/protos_test.py)
-add_test(NAME docs.links COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
+add_test(NAME docs.reference COMMAND python3 ${PROJECT_SOURCE_DIR}/scripts/reference.py --check)
+add_test(NAME docs.protos COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/protos_test.py)
+add_test(NAME docs.links COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/links_test.py)
 set_tests_properties(docs.reference docs.protos docs.links PROPERTIES LABELS "docs;quick" ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 # The benchmark tables match the committed results.
-add_test(NAME docs.benchmarks COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/bench/manual/render.py --check)
-add_test(NAME docs.benchmark_tools COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/bench/manual/manual_test.py)
+add_test(NAME docs.benchmarks COMMAND python3 ${PROJECT_SOURCE_DIR}/bench/manual/render.py --check)
+add_test(NAME docs.benchmark_tools COMMAND python3 ${PROJECT_SOURCE_DIR}/bench/manual/manual_test.py)
 set_tests_properties(docs.benchmarks docs.benchmark_tools PROPERTIES LABELS "docs;quick" ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 # Needs promtool, as the program tests do.
-add_test(NAME programs.monitoring COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/tests/scripts/monitoring_test.py)
+add_test(NAME programs.monitoring COMMAND python3 ${PROJECT_SOURCE_DIR}/tests/scripts/monitoring_test.py)
 set_tests_properties(programs.monitoring PROPERTIES LABELS program TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-add_test(NAME images.packages COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/make_image_test.py)
+add_test(NAME images.packages COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/make_image_test.py)
 set_tests_properties(images.packages PROPERTIES LABELS unit TIMEOUT 60 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-add_test(NAME scripts.deps COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/deps_test.py)
+add_test(NAME scripts.deps COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/deps_test.py)
 set_tests_properties(scripts.deps PROPERTIES LABELS unit TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-add_test(NAME scripts.release COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/release_test.py)
+add_test(NAME scripts.release COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/release_test.py)
 set_tests_properties(scripts.release PROPERTIES LABELS unit TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-add_test(NAME scripts.precompile COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/precompile_test.py)
+add_test(NAME scripts.precompile COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/precompile_test.py)
 set_tests_properties(scripts.precompile PROPERTIES LABELS unit TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

@@ -11,8 +11,8 @@ for client in "${@:2}"; do
     cpp) adapter="cpp=$1/etalon-conformance" ;;
     java) adapter="java=clients/java/run dev.etalon.client.ConformanceAdapter" ;;
     node) adapter="node=node clients/node/conformance/adapter.mjs" ;;
-    *) adapter="python-$client=/usr/bin/python3 clients/python/conformance/${client}_adapter.py" ;;
+    *) adapter="python-$client=python3 clients/python/conformance/${client}_adapter.py" ;;
   esac
   adapters+=(--adapter "$adapter")
 done
-exec /usr/bin/python3 clients/conformance/run.py --bin "$1" ${ETALON_CONFORMANCE_SLOW:+--slow} --unary java --unary node "${adapters[@]}"
+exec python3 clients/conformance/run.py --bin "$1" ${ETALON_CONFORMANCE_SLOW:+--slow} --unary java --unary node "${adapters[@]}"

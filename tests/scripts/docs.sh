@@ -44,7 +44,6 @@ tutorial() (
     eval "$(block $page "$1")" >"$work/step.out" 2>&1
     [ $# -eq 1 ] || grep -q "$2" "$work/step.out"
   }
-  python3() { /usr/bin/python3 "$@"; }  # The one that ./test installs venv and gRPC for.
   [ -z "${ETALON_GO:-}" ] || PATH=$(dirname "$ETALON_GO"):$PATH
   mkdir clients
   cp -r "$root/clients/python" clients  # pip builds in the source directory.
@@ -77,7 +76,7 @@ tutorial() (
     sleep 0.5
   done
 
-  # The pages build on each other and contain their own assertions. They run with Debian's gRPC; the tutorial had PyPI's.
+  # The pages build on each other and contain their own assertions.
   export PYTHONPATH=$root/clients/python/src
   eval "$(block docs/develop/connecting.md secret)"
   for name in connecting operations transactions scans expiry read-modes retries changes recipes; do code python "docs/develop/$name.md"; done >develop.py
@@ -105,7 +104,7 @@ pgrep -af "etalon-(storage|router) .*$work/" && fail "the README's local command
 # These two set variables and leave a collection running for the rest of this script.
 eval "$(block docs/start/local.md start)" >/dev/null || fail "the commands of docs/start/local.md"
 eval "$(block docs/reference/router-service.md stubs)" || fail "the commands of docs/reference/router-service.md"
-code python docs/reference/router-service.md >router_service.py && /usr/bin/python3 router_service.py ||
+code python docs/reference/router-service.md >router_service.py && python3 router_service.py ||
   fail "the examples of docs/reference/router-service.md"
 
 bash -e -c "$(block docs/start/local.md dry-run)" | grep -q 'is valid' || fail "the dry run of docs/start/local.md"

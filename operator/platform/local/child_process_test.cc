@@ -41,7 +41,7 @@ TEST(ChildProcess, RunsAndEnds) {
 
 TEST(ChildProcess, HasNotEndedBeforeAllItsThreadsHave) {
   const TempDir dir;
-  const auto process = Spawn({.command = {"/usr/bin/python3", "-c",
+  const auto process = Spawn({.command = {"/usr/bin/env", "python3", "-c",
                                           "import ctypes, os, threading, time\n"
                                           "def end():\n"
                                           "  time.sleep(0.3)\n"
