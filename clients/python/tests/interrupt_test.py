@@ -24,7 +24,7 @@ from unittest import mock
 
 import etalon
 import grpc
-from etalon import _batch, _process
+from etalon import _batch, _process, _routers
 from etalon._generated import store_pb2 as pb
 from fake_router import WithRouter, error, wait_until
 
@@ -65,7 +65,7 @@ class Tracer:
         self.action = action
         self.files = files
 
-    def __call__(self, frame: Any, event: str, _: object) -> "Tracer | None":
+    def __call__(self, frame: Any, event: str, _: object) -> Tracer | None:
         if event == "call" and not self.files(frame.f_code.co_filename):
             return None
         frame.f_trace, frame.f_trace_lines, frame.f_trace_opcodes = self, False, True
@@ -76,7 +76,6 @@ class Tracer:
         return self
 
     def run(self, call: Callable[..., object], *arguments: object) -> object:
-        sys._getframe().f_trace_opcodes = True  # Python 3.12 needs this first.
         sys.settrace(self)
         try:
             return call(*arguments)
@@ -370,7 +369,7 @@ class Finalizers(WithRouter):
                 self.client.put("a", "s", "lock", "")
 
             def __del__(self) -> None:
-                wait_until(lambda: not client_threads())  # The client has noticed that it is garbage.
+                time.sleep(4 * _routers.LONE_LIVENESS_SECONDS)  # The client checks several times whether it is garbage.
                 self.client.delete("a", "s", "lock")
 
         Lock(self.router.address)

@@ -5,7 +5,7 @@ import contextlib
 import functools
 import os
 from collections.abc import AsyncGenerator, Callable, Iterable, Sequence
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import grpc
 
@@ -42,10 +42,8 @@ from ._types import (
 )
 from ._watch import watch_request
 
-T = TypeVar("T")
 
-
-async def _wait(inbox: Inbox, future: asyncio.Future[T | None], seconds: float) -> T | None:
+async def _wait[T](inbox: Inbox, future: asyncio.Future[T | None], seconds: float) -> T | None:
     """Returns None if the time ran out."""
     timer = inbox.loop.call_later(seconds, inbox.expire, future)
     try:
@@ -54,7 +52,7 @@ async def _wait(inbox: Inbox, future: asyncio.Future[T | None], seconds: float) 
         timer.cancel()
 
 
-async def _run(operation: Operation[T]) -> T:
+async def _run[T](operation: Operation[T]) -> T:
     inbox = current_inbox()
     try:
         while time_left := operation.retry.time_left():
@@ -234,7 +232,7 @@ class AsyncClient:
     def scan(self, sharding_key: ShardingKey | None = None, space: str = "", *, bucket: int | None = None, start: Data = b"",
              end: Data = b"", prefix: Data = b"", reverse: bool = False, keys_only: bool = False, limit: int | None = None,
              mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
-             timeout: float | None = None) -> AsyncGenerator[Record, None]:
+             timeout: float | None = None) -> AsyncGenerator[Record]:
         """Yields the records of a sharding key or a bucket, in one space or in all."""
         if _messages.needs_pages(prefix, reverse, keys_only):
             scope = _messages.scan(sharding_key, space, bucket, start, end, limit, mode, max_staleness)
@@ -255,13 +253,13 @@ class AsyncClient:
                 return page
 
     def scan_all(self, space: str = "", *, limit: int | None = None, mode: ReadMode = ReadMode.LEADER,
-                 max_staleness: float | None = None, timeout: float | None = None) -> AsyncGenerator[Record, None]:
+                 max_staleness: float | None = None, timeout: float | None = None) -> AsyncGenerator[Record]:
         """Yields the records of the whole collection, in one space or in all. `timeout` works as in `scan`."""
         return self._scan(lambda: _messages.scan(None, space, None, b"", b"", limit, mode, max_staleness), timeout)
 
     def map_call(self, function: str, args: object = None, *, buckets: Iterable[int] | None = None,
                  only_buckets: Iterable[int] | None = None, write: bool = False, request_id: RequestId | None = None,
-                 timeout: float | None = None) -> AsyncGenerator[MapResult, None]:
+                 timeout: float | None = None) -> AsyncGenerator[MapResult]:
         """Runs a stored function once on each of the buckets, by default all, and yields the results."""
         return self._map(lambda: _messages.map_call(function, args, buckets, only_buckets, write), request_id, timeout, StartGuard(function, write))
 
@@ -278,11 +276,11 @@ class AsyncClient:
         return results
 
     def watch(self, *, spaces: Iterable[str] | None = None, sharding_key: ShardingKey | None = None, part: int = 0, parts: int = 1,
-              resume: bytes | None = None, consumer: str = "", timeout: float | None = None) -> AsyncGenerator[ChangeBatch, None]:
+              resume: bytes | None = None, consumer: str = "", timeout: float | None = None) -> AsyncGenerator[ChangeBatch]:
         """Yields the collection's changes without end: those after the token `resume`, or else those after the first batch."""
         return self._watch(watch_request(spaces, sharding_key, part, parts, resume, consumer), timeout)
 
-    async def _watch(self, request: pb.WatchRequest, timeout: float | None) -> AsyncGenerator[ChangeBatch, None]:
+    async def _watch(self, request: pb.WatchRequest, timeout: float | None) -> AsyncGenerator[ChangeBatch]:
         with contextlib.closing(self._core.watch(request, timeout)) as watch:
             while True:
                 try:
@@ -291,7 +289,7 @@ class AsyncClient:
                     batch = watch.timed_out(error)
                 yield batch
 
-    async def _scan(self, build: Callable[[], pb.ScanRequest], timeout: float | None) -> AsyncGenerator[Record, None]:
+    async def _scan(self, build: Callable[[], pb.ScanRequest], timeout: float | None) -> AsyncGenerator[Record]:
         scan = self._core.scan(build(), timeout)
         try:
             while not scan.finished:
@@ -300,14 +298,14 @@ class AsyncClient:
         finally:
             scan.close()
 
-    async def _key_scan(self, request: pb.ScanPageRequest, limit: int | None, timeout: float | None) -> AsyncGenerator[Record, None]:
+    async def _key_scan(self, request: pb.ScanPageRequest, limit: int | None, timeout: float | None) -> AsyncGenerator[Record]:
         scan = self._core.key_scan(request, limit, timeout)
         while not scan.finished:
             for record in scan.accept(await _run(scan.next_page())).records:
                 yield record
 
     async def _map(self, build: Callable[[], pb.MapCallRequest | None], request_id: RequestId | None, timeout: float | None,
-                   guard: StartGuard) -> AsyncGenerator[MapResult, None]:
+                   guard: StartGuard) -> AsyncGenerator[MapResult]:
         guard.started()
         if (request := build()) is None:
             return

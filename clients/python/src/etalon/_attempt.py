@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Protocol, TypeAlias, TypeVar, cast
+from typing import Protocol, cast
 
 import grpc
 from google.protobuf.message import DecodeError
@@ -11,7 +11,6 @@ from ._errors import Error, typed_error
 from ._generated import status_details_pb2
 from ._generated import store_pb2 as pb
 
-T = TypeVar("T")
 Code = grpc.StatusCode
 
 _CODES = {code.value[0]: code for code in Code}
@@ -33,7 +32,7 @@ class Failure:
 
 
 # Receives the outcome of an attempt, at most once and on any thread. It must not block.
-Done: TypeAlias = Callable[[T | Failure], None]
+type Done[T] = Callable[[T | Failure], None]
 
 
 class Attempt(Protocol):

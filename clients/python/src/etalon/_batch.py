@@ -21,7 +21,7 @@ MAX_ATTEMPT_SECONDS = 10.0
 class BatchCall:
     """One attempt. Whoever removes it from the queue or from its stream may report its outcome."""
 
-    def __init__(self, queue: "CallQueue", request: pb.Request, size: int, deadline: float, done: Done[pb.Response], tolerance: float = 0) -> None:
+    def __init__(self, queue: CallQueue, request: pb.Request, size: int, deadline: float, done: Done[pb.Response], tolerance: float = 0) -> None:
         self.request = request
         self.size = size + CALL_OVERHEAD_BYTES
         self.deadline = deadline

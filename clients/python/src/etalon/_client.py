@@ -4,7 +4,7 @@ import contextlib
 import os
 import time
 from collections.abc import Callable, Generator, Iterable, Sequence
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import grpc
 
@@ -41,10 +41,8 @@ from ._types import (
 )
 from ._watch import watch_request
 
-T = TypeVar("T")
 
-
-def _run(operation: Operation[T]) -> T:
+def _run[T](operation: Operation[T]) -> T:
     try:
         while time_left := operation.retry.time_left():
             outcomes: Mailbox[T | Failure] = Mailbox()
@@ -230,7 +228,7 @@ class Client:
     def scan(self, sharding_key: ShardingKey | None = None, space: str = "", *, bucket: int | None = None, start: Data = b"",
              end: Data = b"", prefix: Data = b"", reverse: bool = False, keys_only: bool = False, limit: int | None = None,
              mode: ReadMode = ReadMode.LEADER, max_staleness: float | None = None,
-             timeout: float | None = None) -> Generator[Record, None, None]:
+             timeout: float | None = None) -> Generator[Record]:
         """Yields the records of a sharding key or a bucket, in one space or in all.
 
         `start` is inclusive and `end` exclusive, also with `reverse`. They need a space and a sharding key, as do `prefix`,
@@ -260,13 +258,13 @@ class Client:
                 return page
 
     def scan_all(self, space: str = "", *, limit: int | None = None, mode: ReadMode = ReadMode.LEADER,
-                 max_staleness: float | None = None, timeout: float | None = None) -> Generator[Record, None, None]:
+                 max_staleness: float | None = None, timeout: float | None = None) -> Generator[Record]:
         """Yields the records of the whole collection, in one space or in all. `timeout` works as in `scan`."""
         return self._scan(lambda: _messages.scan(None, space, None, b"", b"", limit, mode, max_staleness), timeout)
 
     def map_call(self, function: str, args: object = None, *, buckets: Iterable[int] | None = None,
                  only_buckets: Iterable[int] | None = None, write: bool = False, request_id: RequestId | None = None,
-                 timeout: float | None = None) -> Generator[MapResult, None, None]:
+                 timeout: float | None = None) -> Generator[MapResult]:
         """Runs a stored function once on each of the buckets, by default all, and yields the results.
 
         An empty `only_buckets` selects no bucket, while an empty `buckets` is an error. `timeout` works as in `scan`.
@@ -290,7 +288,7 @@ class Client:
         return results
 
     def watch(self, *, spaces: Iterable[str] | None = None, sharding_key: ShardingKey | None = None, part: int = 0, parts: int = 1,
-              resume: bytes | None = None, consumer: str = "", timeout: float | None = None) -> Generator[ChangeBatch, None, None]:
+              resume: bytes | None = None, consumer: str = "", timeout: float | None = None) -> Generator[ChangeBatch]:
         """Yields the collection's changes without end: those after the token `resume`, or else those after the first batch.
 
         It selects `spaces`, by default all, and either one sharding key or `part` of `parts`. A token needs the same selection.
@@ -302,7 +300,7 @@ class Client:
         """
         return self._watch(watch_request(spaces, sharding_key, part, parts, resume, consumer), timeout)
 
-    def _watch(self, request: pb.WatchRequest, timeout: float | None) -> Generator[ChangeBatch, None, None]:
+    def _watch(self, request: pb.WatchRequest, timeout: float | None) -> Generator[ChangeBatch]:
         with contextlib.closing(self._core.watch(request, timeout)) as watch:
             while True:
                 try:
@@ -311,7 +309,7 @@ class Client:
                     batch = watch.timed_out(error)
                 yield batch
 
-    def _scan(self, build: Callable[[], pb.ScanRequest], timeout: float | None) -> Generator[Record, None, None]:
+    def _scan(self, build: Callable[[], pb.ScanRequest], timeout: float | None) -> Generator[Record]:
         scan = self._core.scan(build(), timeout)
         try:
             while not scan.finished:
@@ -319,13 +317,13 @@ class Client:
         finally:
             scan.close()
 
-    def _key_scan(self, request: pb.ScanPageRequest, limit: int | None, timeout: float | None) -> Generator[Record, None, None]:
+    def _key_scan(self, request: pb.ScanPageRequest, limit: int | None, timeout: float | None) -> Generator[Record]:
         scan = self._core.key_scan(request, limit, timeout)
         while not scan.finished:
             yield from scan.accept(_run(scan.next_page())).records
 
     def _map(self, build: Callable[[], pb.MapCallRequest | None], request_id: RequestId | None, timeout: float | None,
-             guard: StartGuard) -> Generator[MapResult, None, None]:
+             guard: StartGuard) -> Generator[MapResult]:
         guard.started()
         if (request := build()) is None:
             return

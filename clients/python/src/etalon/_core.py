@@ -175,10 +175,6 @@ class Core:
         owner = current_owner()
         for key in ((process, False), (process, True)):
             routers = self._connections.get(key) or self._connections.setdefault(key, self._new_routers())
-            if routers.client() is None:
-                # The client is garbage itself, but a finalizer in the same cycle still uses it.
-                routers = self._connections[key] = self._new_routers()
-                _cores.add(self)
             if self._closed:
                 routers.close()
             if owner is None or self._closed or not (routers.may_need(owner) or blocks_all_connections()):
@@ -197,7 +193,7 @@ class Core:
         return (math.inf, self._timeout) if timeout is None else (_checked_timeout(timeout), None)
 
 
-_cores: "weakref.WeakSet[Core]" = weakref.WeakSet()
+_cores: weakref.WeakSet[Core] = weakref.WeakSet()
 
 
 @atexit.register

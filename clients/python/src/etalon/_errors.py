@@ -1,12 +1,11 @@
 """The exceptions of failed calls."""
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING
 
 import grpc
 
-if TYPE_CHECKING:
-    from ._types import FailedPut, MapResult, RequestId
+# That module imports this one, and only annotations use these names.
+lazy from ._types import FailedPut, MapResult, RequestId
 
 
 class Error(Exception):
@@ -111,15 +110,15 @@ class DeadlineExceeded(Error):
 class OutcomeUnknown(Error):
     """A write may or may not have been applied. Repeating the call with `request_id` never applies it twice."""
 
-    request_id: "RequestId | None" = None  # With its expiry. Every error that a call raises has one.
-    results: "Sequence[MapResult]" = ()  # What `map_write` had received when it failed.
+    request_id: RequestId | None = None  # With its expiry. Every error that a call raises has one.
+    results: Sequence[MapResult] = ()  # What `map_write` had received when it failed.
 
 
 class PutManyFailed(Error):
     """`put_many` has stopped. It took `taken` records from its input, and wrote all of them except `failures`."""
 
     taken: int = 0
-    failures: "Sequence[FailedPut]" = ()  # In the order of the input.
+    failures: Sequence[FailedPut] = ()  # In the order of the input.
 
 
 _BY_REASON: dict[str, type[Error]] = {

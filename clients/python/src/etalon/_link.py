@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from typing import Protocol, TypeAlias, TypeVar, cast
+from typing import Protocol, cast
 
 import grpc
 
@@ -19,10 +19,7 @@ from ._retry import Backoff
 from ._secret import Secret
 from ._threads import spawn
 
-Rpc = TypeVar("Rpc")
-T = TypeVar("T")
-Page_co = TypeVar("Page_co", covariant=True)
-Security: TypeAlias = Secret | grpc.ChannelCredentials | None
+type Security = Secret | grpc.ChannelCredentials | None
 
 MAX_MESSAGE_BYTES = 64 << 20
 MAX_DRAIN_SECONDS = 600.0  # No write waits longer for its response.
@@ -50,8 +47,8 @@ for _module in ("encodings.idna", "grpc._channel", "grpc.experimental"):
     importlib.import_module(_module)
 
 
-class ServerStream(Protocol[Page_co]):
-    def __iter__(self) -> Iterator[Page_co]: ...
+class ServerStream[Page](Protocol):
+    def __iter__(self) -> Iterator[Page]: ...
     def cancel(self) -> bool: ...
 
 
@@ -73,7 +70,7 @@ class Link:
     """
 
     def __init__(self, address: str, authority: str, security: Security, queue: CallQueue,
-                 on_accepted: Callable[["Link"], None], on_rejected: Callable[["Link", Failure], None]) -> None:
+                 on_accepted: Callable[[Link], None], on_rejected: Callable[[Link, Failure], None]) -> None:
         self.address = address
         self.secret = security if isinstance(security, Secret) else None
         self.rejection: Failure | None = None  # Set by the owner while calls should fail. Each new stream clears it.
@@ -123,7 +120,7 @@ class Link:
         """Why the router rejects the Secret. A router repeats that for each stream, so an old rejection means that it is gone."""
         return self._login_failure if time.monotonic() - self._rejected_at < REJECTION_LIFETIME_SECONDS else None
 
-    def batch_get(self, request: pb.BatchGetRequest, timeout: float) -> "grpc.Future[pb.BatchGetResponse]":
+    def batch_get(self, request: pb.BatchGetRequest, timeout: float) -> grpc.Future[pb.BatchGetResponse]:
         return self._track(lambda: self._batch_get.future(request, timeout=timeout, metadata=self._metadata))
 
     def scan(self, request: pb.ScanRequest, timeout: float | None) -> ServerStream[pb.ScanResponse]:
@@ -143,7 +140,7 @@ class Link:
         failure = failure_of(error, self.address)
         return replace(failure, retryable=True) if self.secret and failure.error.code == Code.UNAUTHENTICATED else failure
 
-    def watch(self, done: Done[T], tolerance: float, prompt: bool = True) -> Done[T]:
+    def watch[T](self, done: Done[T], tolerance: float, prompt: bool = True) -> Done[T]:
         """Wraps the callback for one response of those RPCs, so that `move_calls` can end the wait.
 
         Only the wait for a `prompt` response makes the client probe the router.
@@ -214,7 +211,7 @@ class Link:
             self.closed = True
         self._close_channel()
 
-    def _track(self, start: Callable[[], Rpc]) -> Rpc:
+    def _track[Rpc](self, start: Callable[[], Rpc]) -> Rpc:
         with self._changed:
             if self.closed:
                 raise ValueError("the link is closed")

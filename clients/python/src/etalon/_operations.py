@@ -5,7 +5,6 @@ import functools
 import math
 import time
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from google.protobuf.message import Message
 
@@ -17,9 +16,6 @@ from ._link import MAX_MESSAGE_BYTES, Link, ServerStream
 from ._retry import Retry
 from ._routers import Routers
 from ._rpcs import BatchGetCall, PageReader
-
-T = TypeVar("T")
-Page = TypeVar("Page", pb.ScanResponse, pb.MapCallResponse, pb.WatchResponse)
 
 _ID_EXPIRED = "the request ID has expired or is about to, so no further attempt is safe; read the data to find the outcome"
 _REQUEST_ID_BYTES = 48
@@ -38,7 +34,7 @@ def checked_size(request: Message) -> int:
     return size
 
 
-class Operation(abc.ABC, Generic[T]):
+class Operation[T](abc.ABC):
     def __init__(self, routers: Routers, retry: Retry) -> None:
         self.retry = retry
         self._routers = routers
@@ -124,7 +120,7 @@ class BatchGet(Operation[pb.BatchGetResponse]):
         call.start(done, self._tolerance)
 
 
-class Paged(Operation[Page]):
+class Paged[Page: (pb.ScanResponse, pb.MapCallResponse, pb.WatchResponse)](Operation[Page]):
     """A server stream. Each successful attempt yields one page; after a failure the stream resumes from the last token.
 
     With `patience`, that many seconds are allowed for each page, and `retry.deadline` is only when attempts must stop.
@@ -140,7 +136,7 @@ class Paged(Operation[Page]):
         self._tolerance = min(_SLOW_SECONDS, (patience or retry.time_left()) / 4)
         self._reader: PageReader[Page] | None = None
 
-    def next_page(self) -> "Paged[Page]":
+    def next_page(self) -> Paged[Page]:
         """Prepares the wait for the next page. The time that the consumer took does not count as waiting."""
         if self._patience is not None:
             self.retry.deadline = time.monotonic() + self._patience

@@ -8,7 +8,7 @@ from ._request_ids import RequestIds
 
 
 class Process:
-    def __init__(self, parent: "Process | None") -> None:
+    def __init__(self, parent: Process | None) -> None:
         self.request_ids: RequestIds = parent.request_ids.forked() if parent else RequestIds()
         self._inherits_grpc: bool = parent is not None and (parent._inherits_grpc or parent._threads is not None)
         self._threads: _hosts.Threads | None = None

@@ -10,7 +10,7 @@ import time
 import weakref
 from collections import OrderedDict
 from collections.abc import Callable
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from ._entropy import random_uint64
 from ._generated import store_pb2 as pb
@@ -22,7 +22,7 @@ TTL_MARGIN = 5.0  # An attempt that is sent later could arrive after its ID has 
 _LONG_AGO_MILLIS = 1
 
 # Client, sequence and scope. A shard keeps an ID for each sharding key, which the scope stands for.
-Key: TypeAlias = tuple[int, int, int]
+type Key = tuple[int, int, int]
 
 
 class Outcome(enum.Enum):
@@ -34,7 +34,7 @@ class Outcome(enum.Enum):
     NOT_APPLIED = enum.auto()
 
 
-_Calls: TypeAlias = "tuple[weakref.ref[Claim], ...]"
+type _Calls = tuple[weakref.ref[Claim], ...]
 
 
 class _Entry(NamedTuple):
@@ -52,10 +52,10 @@ class _Entry(NamedTuple):
         """Whether the ID gets a new expiry if it comes without one."""
         return not (self.unknown or self.calls) and now >= self.expiry - (0 if self.applied_here else TTL_MARGIN)
 
-    def joined(self, call: "weakref.ref[Claim]", in_doubt: bool) -> "_Entry":
+    def joined(self, call: weakref.ref[Claim], in_doubt: bool) -> _Entry:
         return _Entry(*self[:5], self.maybe_applied or in_doubt or bool(self.calls), self.applied_here, self.unknown, (*self.calls, call))
 
-    def after(self, outcome: Outcome, ended: _Calls = ()) -> "_Entry":
+    def after(self, outcome: Outcome, ended: _Calls = ()) -> _Entry:
         calls = () if self.calls == ended else tuple(call for call in self.calls if call not in ended)
         if outcome is Outcome.NOT_APPLIED:
             return self._replace(calls=calls)
@@ -63,7 +63,7 @@ class _Entry(NamedTuple):
         return _Entry(*self[:5], maybe_applied=True, applied_here=applied_here, unknown=applied_here and outcome is not Outcome.SETTLED, calls=calls)
 
 
-_Version: TypeAlias = tuple[_Entry, list["_Version"]]
+type _Version = tuple[_Entry, list[_Version]]
 
 
 class _Cell:
@@ -104,7 +104,7 @@ class RequestIds:
         self._recent: OrderedDict[Key, _Cell] = OrderedDict()
         self._unsettled: OrderedDict[Key, _Cell] = OrderedDict()  # These stay known when they are no longer recent.
 
-    def forked(self) -> "RequestIds":
+    def forked(self) -> RequestIds:
         """Returns the table of a child, whose relatives may send any of the IDs."""
         child = RequestIds(self.monotonic, self.wall)
         copies: dict[Key, _Cell] = {}
@@ -121,11 +121,11 @@ class RequestIds:
         minted, entry = RequestId.random(ttl), self._starting_now(ttl)
         return RequestId(minted.client, minted.sequence, entry.ttl_millis / 1000, entry.expires_at_millis)
 
-    def generate(self, scope: Callable[[], int], ttl: float) -> "Claim":
+    def generate(self, scope: Callable[[], int], ttl: float) -> Claim:
         """Starts a call with a new ID. Each comes from the kernel, because a copy of this process would share any other state."""
         return Claim(self, random_uint64() or 1, next(self._sequence), scope, _Cell(self._starting_now(ttl)))
 
-    def claim(self, given: RequestId, scope: Callable[[], int], default_ttl: float) -> "Claim":
+    def claim(self, given: RequestId, scope: Callable[[], int], default_ttl: float) -> Claim:
         """Starts a call with the application's ID."""
         key = (given.client, given.sequence, scope())
         if given.expires_at_millis is None:
@@ -157,7 +157,7 @@ class RequestIds:
             while len(cells) > MAX_ENTRIES:
                 cells.popitem(last=False)
 
-    def _join(self, given: RequestId, scope: Callable[[], int], cell: _Cell, first: _Entry) -> "tuple[Claim, _Entry]":
+    def _join(self, given: RequestId, scope: Callable[[], int], cell: _Cell, first: _Entry) -> tuple[Claim, _Entry]:
         claim = Claim(self, given.client, given.sequence, scope, cell, supplied=True)
         bare = given.expires_at_millis is None  # Otherwise any process may have used the ID.
 

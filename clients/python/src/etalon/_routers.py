@@ -69,10 +69,10 @@ def _is_ip(host: str) -> bool:
 
 
 # With their processes. A child never releases those that it inherits: their destructors would act on the parent's connections.
-_open: "dict[Routers, _process.Process]" = {}
+_open: dict[Routers, _process.Process] = {}
 
 
-def open_routers() -> "list[Routers]":
+def open_routers() -> list[Routers]:
     """Returns the connections of this process, including those of collected clients that have not closed yet."""
     return [routers for routers, process in _open.copy().items() if process is _process.current()]
 
@@ -231,7 +231,7 @@ class Routers:
         self.queue.close(closed(lost=False))
         try:
             spawn("close", lambda: self._close_links(links))  # gRPC can block, and the worker still has calls to end.
-        except RuntimeError:  # Python 3.12 starts no thread in an exit handler.
+        except RuntimeError:  # The process cannot start another thread.
             self._close_links(links)
 
     def _close_links(self, links: list[Link]) -> None:

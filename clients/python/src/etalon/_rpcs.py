@@ -6,7 +6,6 @@ import queue
 import time
 import weakref
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 import grpc
 
@@ -14,8 +13,6 @@ from ._attempt import Done, Failure, unavailable
 from ._generated import store_pb2 as pb
 from ._link import Link, ServerStream
 from ._threads import POLL_SECONDS, Worker, spawn
-
-Page = TypeVar("Page")
 
 _LINK_CLOSED = "the connection was closed"
 
@@ -45,7 +42,7 @@ class BatchGetCall:
         else:
             self._future.add_done_callback(functools.partial(self._finish, done))
 
-    def _finish(self, done: Done[pb.BatchGetResponse], future: "grpc.Future[pb.BatchGetResponse]") -> None:
+    def _finish(self, done: Done[pb.BatchGetResponse], future: grpc.Future[pb.BatchGetResponse]) -> None:
         try:
             done(future.result())
         except grpc.RpcError as error:
@@ -58,7 +55,7 @@ class BatchGetCall:
             self._future.cancel()
 
 
-class PageReader(Generic[Page]):
+class PageReader[Page]:
     """Reads a server stream on a thread of its own, so that its consumer can time out or be a coroutine.
 
     It reads a page only on demand, so gRPC's flow control slows the router down to the consumer. The first demand calls `begin`

@@ -16,16 +16,14 @@ import time
 import traceback
 from collections import deque
 from collections.abc import Callable
-from typing import Final, Generic, TypeAlias, TypeVar
-
-T = TypeVar("T")
+from typing import Final
 
 # Returns the seconds after which it runs again, or None. It must not block, and must tolerate running more often.
-Job: TypeAlias = Callable[[], float | None]
+type Job = Callable[[], float | None]
 
 UNKNOWN_OWNER: Final = object()
 POLL_SECONDS = 1.0  # For what no wake-up announces, such as a caller that was interrupted while it cleaned up.
-# Every new connection needs these reentrant locks. Older versions of gRPC lack the first.
+# Every new connection needs these reentrant locks.
 _PROCESS_LOCKS = (("grpc._observability", "_plugin_lock"), ("threading", "_active_limbo_lock"))
 
 _owner: contextvars.ContextVar[object] = contextvars.ContextVar("etalon_owner", default=None)  # gRPC passes it on to its threads.
@@ -33,10 +31,7 @@ _local = threading.local()
 
 
 class Bell:
-    """Wakes one waiter. Any thread may ring it at any time.
-
-    `SimpleQueue.get` cannot replace it: in Python 3.11 it waits forever if its timeout passes during a signal handler or a pause.
-    """
+    """Wakes one waiter. Any thread may ring it at any time."""
 
     def __init__(self) -> None:
         self._silence = threading.Lock()  # Unlocked while a ring is pending.
@@ -55,7 +50,7 @@ class Bell:
         self._silence.acquire(True, seconds)
 
 
-class Mailbox(Bell, Generic[T]):
+class Mailbox[T](Bell):
     """A queue with one reader. Any thread may put at any time."""
 
     def __init__(self) -> None:
@@ -75,7 +70,7 @@ class Mailbox(Bell, Generic[T]):
 
 class _Thread(threading.Thread):
     def __init__(self, name: str, target: Callable[[], None]) -> None:
-        super().__init__(target=contextvars.copy_context().run, args=(target,), name=f"etalon {name}", daemon=True)
+        super().__init__(target=target, name=f"etalon {name}", daemon=True, context=contextvars.copy_context())
         self.owner = _owner.get()
 
 

@@ -7,7 +7,7 @@ import secrets
 import string
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime, timedelta
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from ._errors import Error
 
@@ -19,9 +19,10 @@ class RoutingValue:
     value: int
 
 
-ShardingKey: TypeAlias = int | str | bytes | RoutingValue
-Data: TypeAlias = bytes | str  # A string is encoded as UTF-8.
-Row: TypeAlias = tuple[ShardingKey, str, Data, Data]  # A sharding key, a space, a key and a value.
+# The aliases are public, and `isinstance` would reject those of a `type` statement.
+ShardingKey = int | str | bytes | RoutingValue
+Data = bytes | str  # A string is encoded as UTF-8.
+Row = tuple[ShardingKey, str, Data, Data]  # A sharding key, a space, a key and a value.
 
 
 class SpecialTtl(enum.Enum):
@@ -33,8 +34,8 @@ class SpecialTtl(enum.Enum):
 
 NO_EXPIRY: Final = SpecialTtl.NO_EXPIRY
 KEEP_TTL: Final = SpecialTtl.KEEP_TTL
-Ttl: TypeAlias = float | timedelta | SpecialTtl  # A number is in seconds.
-Moment: TypeAlias = float | datetime  # A number is in seconds since 1970.
+Ttl = float | timedelta | SpecialTtl  # A number is in seconds.
+Moment = float | datetime  # A number is in seconds since 1970.
 
 
 class ReadMode(enum.Enum):
@@ -81,7 +82,7 @@ class RequestId:
         return f"{self.client:016x}-{self.sequence}-{millis(self.ttl or 0)}-{self.expires_at_millis or 0}"
 
     @classmethod
-    def parse(cls, text: str) -> "RequestId":
+    def parse(cls, text: str) -> RequestId:
         """Reads the text form, ignoring white space around it. Raises `ValueError` for anything else."""
         match = re.fullmatch("([0-9a-f]{16})" + 3 * "-(0|[1-9][0-9]{0,19})", text.strip(string.whitespace))
         if not match:
@@ -89,7 +90,7 @@ class RequestId:
         return request_id_of(int(match[1], 16), int(match[2]), int(match[3]), int(match[4]))
 
     @classmethod
-    def random(cls, ttl: float | None = None) -> "RequestId":
+    def random(cls, ttl: float | None = None) -> RequestId:
         """Returns a new, unique ID without an expiry. Prefer the client's `new_request_id`."""
         return cls(secrets.randbits(64) or 1, secrets.randbits(63), ttl)
 
@@ -195,8 +196,8 @@ class MutateResult(NamedTuple):
     touched: list[bool]
 
 
-Condition: TypeAlias = Exists | Absent | Equals
-Mutation: TypeAlias = Put | Delete | DeleteRange | DeleteAll | Increment | Touch
+Condition = Exists | Absent | Equals
+Mutation = Put | Delete | DeleteRange | DeleteAll | Increment | Touch
 
 
 @dataclass(frozen=True)
