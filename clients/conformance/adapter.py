@@ -92,7 +92,7 @@ async def fails(call: Awaitable[object], kind: str, code: int | None = None, rea
 class Adapter:
     """One running adapter. `options` are further fields of the request message, or LINE_FIELDS."""
 
-    def __init__(self, program: "Program", process: asyncio.subprocess.Process) -> None:
+    def __init__(self, program: Program, process: asyncio.subprocess.Process) -> None:
         assert process.stdin and process.stdout
         self.name = program.name
         self.program = program

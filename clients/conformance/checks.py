@@ -4,9 +4,8 @@ import asyncio
 import contextlib
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
-T = TypeVar("T")
 WAIT_SECONDS = 120
 
 
@@ -21,9 +20,6 @@ class TooSlow(Mismatch):
 class Named(Protocol):
     @property
     def name(self) -> str: ...
-
-
-Client = TypeVar("Client", bound=Named)
 
 
 def brief(value: object) -> str:
@@ -62,7 +58,7 @@ async def sleep_until(moment: float) -> None:
     await asyncio.sleep(moment - time.monotonic())
 
 
-async def with_short_timeout(attempt: Callable[[int], Awaitable[T]]) -> T:
+async def with_short_timeout[T](attempt: Callable[[int], Awaitable[T]]) -> T:
     """Gives `attempt` a timeout in milliseconds, and a longer one after TooSlow. A short timeout makes for a short TTL."""
     for timeout_ms in (4_000, 16_000):
         with contextlib.suppress(TooSlow):
@@ -70,7 +66,7 @@ async def with_short_timeout(attempt: Callable[[int], Awaitable[T]]) -> T:
     return await attempt(64_000)
 
 
-async def together(calls: Iterable[Awaitable[T]]) -> list[T]:
+async def together[T](calls: Iterable[Awaitable[T]]) -> list[T]:
     """Runs all calls concurrently and to their end, and then raises the first failure."""
     results = []
     for outcome in await asyncio.gather(*calls, return_exceptions=True):
@@ -80,7 +76,7 @@ async def together(calls: Iterable[Awaitable[T]]) -> list[T]:
     return results
 
 
-async def for_each(clients: Iterable[Client], step: Callable[[Client], Awaitable[T]]) -> list[T]:
+async def for_each[Client: Named, T](clients: Iterable[Client], step: Callable[[Client], Awaitable[T]]) -> list[T]:
     """Runs `step` for all clients at once. A failure names each client that failed, and is TooSlow only if all failures are."""
     problems: dict[str, Mismatch] = {}
 

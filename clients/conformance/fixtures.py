@@ -64,7 +64,7 @@ class Marks:
         self._client = client
         self._calls = 0
 
-    async def create(self) -> "Marks":
+    async def create(self) -> Marks:
         await store(self._client, (Record(owner, "marks", self.key.encode(), b"0") for owner in OWNERS))
         return self
 

@@ -28,7 +28,7 @@ class Relay:
         self._link_free_at = 0.0
 
     @contextlib.asynccontextmanager
-    async def listening(self) -> AsyncIterator["Relay"]:
+    async def listening(self) -> AsyncIterator[Relay]:
         server = await asyncio.start_server(self._serve, "127.0.0.1", 0)
         self.address = f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
         try:

@@ -17,7 +17,7 @@ from clang_tidy import ClangTidy
 from new_files import NoHistoryError, added_since, language_of
 
 ROOT = Path(__file__).resolve().parents[2]
-PYTHON_TOOLS = ROOT / "build/lint/venv/bin"
+PYTHON_TOOLS = ROOT / "build/venv/bin"
 FIRST_RELEASE = "4027816d4782d5136e84feb2159f835cefd74d3a"
 EXIT_NO_HISTORY = 3
 # These files are checked only when they are named, because compiling go-ycsb and the clients of its peers takes 40 s.
@@ -57,7 +57,8 @@ class Linters:
         return ClangTidy(self._root, self._build, self._cache / "clang-tidy", paths).run()
 
     def ruff(self, paths: Sequence[Path]) -> str:
-        return run(self._root, PYTHON_TOOLS / "ruff", "check", "--no-cache", "--output-format=concise", *paths)
+        options = (f"--config={ROOT}/scripts/lint/ruff.toml", "--no-cache", "--output-format=concise")
+        return run(self._root, PYTHON_TOOLS / "ruff", "check", *options, *paths)
 
     def mypy(self, paths: Sequence[Path]) -> str:
         # Scripts import their siblings, and the same module name may occur in several directories.

@@ -61,7 +61,7 @@ class Shard(NamedTuple):
         """Returns every expiry that it has noted."""
         return self.expiries.union(*(jump.expiries for jump in self.jumps))
 
-    def note(self, expiries: frozenset[int]) -> "Shard":
+    def note(self, expiries: frozenset[int]) -> Shard:
         """Notes expiries that were judged by the current time."""
         if not self.jumps:
             return self._replace(expiries=self.expiries | expiries)

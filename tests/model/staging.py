@@ -57,7 +57,7 @@ class Group(NamedTuple):
     withheld: bool = False  # The leader treats the entry as trimmed.
     changes: int = 0
 
-    def updated(self, number: int, replica: Replica) -> "Group":
+    def updated(self, number: int, replica: Replica) -> Group:
         """Returns the group with one replica replaced."""
         replicas = list(self.replicas)
         replicas[number] = replica

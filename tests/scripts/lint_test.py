@@ -36,16 +36,16 @@ class LintTest(unittest.TestCase):
         self.write("common/old.h", BAD_HEADER.replace("NAME", "Old"))
         self.write("old.sh", BAD_SHELL)
         self.write("old.py", "import os\n\n\ndef untyped(a):\n    return a\n")
-        self.write("go/go.mod", "module example\n\ngo 1.24\n")
+        self.write("go/go.mod", "module example\n\ngo 1.27\n")
         self.write("go/old.go", BAD_GO.replace("NAME", "Old"))
-        self.write("rust/Cargo.toml", '[package]\nname = "a"\nversion = "0.1.0"\nedition = "2021"\n')
+        self.write("rust/Cargo.toml", '[package]\nname = "a"\nversion = "0.1.0"\nedition = "2024"\n')
         self.write("rust/src/lib.rs", BAD_RUST.replace("NAME", "old"))
         self.git("init")
         self.commit()
         self.git("tag", "released")
 
         batch = self.write("build/dev/batches/a_0.cc", '#include "common/a.cc"\n#include "common/b.cc"\n')
-        command = f"c++ -DOF_TARGET=1 -I{self.root} -std=c++20 -Wno-restrict -Werror -o CMakeFiles/a.dir/a_0.cc.o -c {batch}"
+        command = f"c++ -DOF_TARGET=1 -I{self.root} -std=c++23 -Wno-restrict -Werror -o CMakeFiles/a.dir/a_0.cc.o -c {batch}"
         self.write("build/dev/compile_commands.json", json.dumps([{"command": command, "file": str(batch)}]))
 
     def write(self, name, text):
