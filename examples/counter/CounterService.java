@@ -1,3 +1,5 @@
+// An HTTP service with exact counters. POST /counters/NAME adds 1, and GET reads the counter.
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.sun.net.httpserver.HttpExchange;
@@ -5,62 +7,50 @@ import com.sun.net.httpserver.HttpServer;
 import dev.etalon.client.Client;
 import dev.etalon.client.EtalonException;
 import dev.etalon.client.Key;
-import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.nio.file.Path;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 
-/** An HTTP service with exact counters. POST /counters/NAME adds 1, and GET reads the counter. */
-public final class CounterService {
-  /** Prints its port, and serves until SIGTERM. ETALON_SECRET_DIR names a user's Secret. */
-  public static void main(String[] args) throws IOException {
-    Client client =
-        Client.builder().secretDirectory(Path.of(System.getenv("ETALON_SECRET_DIR"))).build();
-    ExecutorService threads = Executors.newFixedThreadPool(32);
-    HttpServer server =
-        HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-    server.createContext("/counters/", exchange -> serve(client, exchange));
-    server.setExecutor(threads);
-    Runtime.getRuntime()
-        .addShutdownHook(
-            new Thread(
-                () -> {
-                  // Closing the client first would leave the outcome of the running increments
-                  // unknown.
-                  threads.shutdown();
-                  try {
-                    threads.awaitTermination(35, TimeUnit.SECONDS);
-                  } catch (InterruptedException e) {
-                    Thread.currentThread().interrupt();
-                  }
-                  server.stop(0);
-                  client.close();
-                }));
-    server.start();
-    System.out.println(server.getAddress().getPort());
+/** Prints its port, and serves until SIGTERM. ETALON_SECRET_DIR names a user's Secret. */
+void main() throws IOException {
+  Client client =
+      Client.builder().secretDirectory(Path.of(System.getenv("ETALON_SECRET_DIR"))).build();
+  ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+  HttpServer server =
+      HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+  server.createContext("/counters/", exchange -> serve(client, exchange));
+  server.setExecutor(threads);
+  Runtime.getRuntime()
+      .addShutdownHook(
+          new Thread(() -> {
+            // Closing the client first would leave the outcome of the running increments unknown.
+            threads.shutdown();
+            try {
+              threads.awaitTermination(35, TimeUnit.SECONDS);
+            } catch (InterruptedException _) {
+              Thread.currentThread().interrupt();
+            }
+            server.stop(0);
+            client.close();
+          }));
+  server.start();
+  IO.println(server.getAddress().getPort());
+}
+
+void serve(Client client, HttpExchange exchange) throws IOException {
+  String name = exchange.getRequestURI().getPath().substring("/counters/".length());
+  Key key = Key.of(name, "counters", "count");
+  int status = 200;
+  byte[] body;
+  try {
+    body =
+        exchange.getRequestMethod().equals("POST")
+            ? Long.toString(client.increment(key, 1)).getBytes(UTF_8)
+            : client.get(key).orElse("0".getBytes(UTF_8));
+  } catch (EtalonException e) {
+    // The caller may send the request again after 503, but not after 504.
+    status = e instanceof EtalonException.OutcomeUnknown ? 504 : 503;
+    body = e.reason().getBytes(UTF_8);
   }
-
-  private static void serve(Client client, HttpExchange exchange) throws IOException {
-    String name = exchange.getRequestURI().getPath().substring("/counters/".length());
-    Key key = Key.of(name, "counters", "count");
-    int status = 200;
-    byte[] body;
-    try {
-      body =
-          exchange.getRequestMethod().equals("POST")
-              ? Long.toString(client.increment(key, 1)).getBytes(UTF_8)
-              : client.get(key).orElse("0".getBytes(UTF_8));
-    } catch (EtalonException e) {
-      // The caller may send the request again after 503, but not after 504.
-      status = e instanceof EtalonException.OutcomeUnknown ? 504 : 503;
-      body = e.reason().getBytes(UTF_8);
-    }
-    try (exchange) {
-      exchange.sendResponseHeaders(status, body.length);
-      exchange.getResponseBody().write(body);
-    }
+  try (exchange) {
+    exchange.sendResponseHeaders(status, body.length);
+    exchange.getResponseBody().write(body);
   }
 }

@@ -145,7 +145,7 @@ record Failure(EtalonException error, boolean lost, boolean fromRouter) {
           return Optional.of(detail.unpack(ErrorInfo.class));
         }
       }
-    } catch (InvalidProtocolBufferException e) {
+    } catch (InvalidProtocolBufferException _) {
       // The details are a proxy's.
     }
     return Optional.empty();

@@ -69,7 +69,7 @@ public final class RequestId implements Serializable {
   private static SecureRandom entropy() {
     try {
       return SecureRandom.getInstance("NativePRNGNonBlocking");
-    } catch (NoSuchAlgorithmException e) {
+    } catch (NoSuchAlgorithmException _) {
       return new SecureRandom();
     }
   }

@@ -59,7 +59,7 @@ abstract class ResumableStream<Q extends Message, R, T> implements Cursor.Source
   void onBroken(Failure failure, boolean began) {
     try {
       Thread.sleep(call.backOff(failure));
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       interrupted();
     }
   }
@@ -149,7 +149,7 @@ abstract class ResumableStream<Q extends Message, R, T> implements Cursor.Source
         if (event != null) {
           return event.orElse(null);
         }
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         interrupted();
       }
       failure = Failure.lost("the router did not respond");

@@ -76,7 +76,7 @@ final class Router {
     // By itself, gRPC waits for up to two minutes before it connects again.
     channels.forEach(channel -> channel.grpc.resetConnectBackoff());
     channels
-        .get(0)
+        .getFirst()
         .start(
             Methods.HEALTH,
             Empty.getDefaultInstance(),

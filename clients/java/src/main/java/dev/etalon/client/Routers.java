@@ -209,8 +209,6 @@ final class Routers {
   }
 
   private static Thread daemon(Runnable task) {
-    Thread thread = new Thread(task, "etalon-client");
-    thread.setDaemon(true);
-    return thread;
+    return Thread.ofPlatform().name("etalon-client").daemon().unstarted(task);
   }
 }

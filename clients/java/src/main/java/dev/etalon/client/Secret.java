@@ -173,7 +173,7 @@ final class Secret {
             CertificateFactory.getInstance("X.509")
                 .generateCertificate(new ByteArrayInputStream(pemBody(blocks[i]))));
       }
-      return all.get(0);
+      return all.getFirst();
     } catch (GeneralSecurityException | RuntimeException e) {
       throw new IllegalArgumentException(
           "the file " + name + " must contain complete certificates in PEM format", e);
@@ -192,7 +192,7 @@ final class Secret {
       byte[] signed = signature.sign();
       signature.initVerify(publicKey);
       return signature.verify(signed);
-    } catch (GeneralSecurityException | RuntimeException e) {
+    } catch (GeneralSecurityException | RuntimeException _) {
       return false;
     }
   }

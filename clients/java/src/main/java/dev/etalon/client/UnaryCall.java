@@ -49,7 +49,7 @@ final class UnaryCall<Q extends Message, R, T> extends CompletableFuture<T> {
     try {
       try {
         return future.get();
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         Thread.currentThread().interrupt();
         if (!(future instanceof UnaryCall<?, ?, ?> unary)) {
           future.cancel(true);

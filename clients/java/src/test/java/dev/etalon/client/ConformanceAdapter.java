@@ -21,7 +21,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** Runs the lines of clients/conformance/README.md through the client's public API. */
@@ -66,26 +65,21 @@ final class ConformanceAdapter {
     client = view;
   }
 
-  public static void main(String[] args) throws IOException, InterruptedException {
+  public static void main(String[] args) throws IOException {
     Client.Builder builder = Client.builder().addresses(args[0]);
     Optional.ofNullable(System.getenv("ETALON_SECRET_DIR"))
         .map(Path::of)
         .ifPresent(builder::secretDirectory);
     PrintStream out = new PrintStream(System.out, true, UTF_8);
-    ExecutorService threads = Executors.newCachedThreadPool();
-    try (Client client = builder.build()) {
+    try (Client client = builder.build();
+        ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
       new BufferedReader(new InputStreamReader(System.in, UTF_8))
           .lines()
-          .forEach(
-              text ->
-                  threads.execute(
-                      () ->
-                          out.println(
-                              GSON.toJson(
-                                  answer(
-                                      client, JsonParser.parseString(text).getAsJsonObject())))));
-      threads.shutdown();
-      threads.awaitTermination(1, TimeUnit.HOURS);
+          .forEach(text ->
+              threads.execute(() ->
+                  out.println(
+                      GSON.toJson(
+                          answer(client, JsonParser.parseString(text).getAsJsonObject())))));
     }
   }
 
@@ -138,7 +132,7 @@ final class ConformanceAdapter {
         client.delete(key(request));
         return EMPTY;
       case "change":
-        return change(list(request, "changes").get(0));
+        return change(list(request, "changes").getFirst());
       case "txn", "mutate":
         return commit();
       case "scan_page":
@@ -265,17 +259,11 @@ final class ConformanceAdapter {
       return Map.of(
           "results",
           results
-              .map(
-                  one ->
-                      one.error().isPresent()
-                          ? Map.of("bucket", one.bucket(), "error", errorJson(one.error().get()))
-                          : Map.of(
-                              "bucket",
-                              one.bucket(),
-                              "level",
-                              one.level(),
-                              "resultJson",
-                              one.json()))
+              .map(one ->
+                  one.error().isPresent()
+                      ? Map.of("bucket", one.bucket(), "error", errorJson(one.error().get()))
+                      : Map.of(
+                          "bucket", one.bucket(), "level", one.level(), "resultJson", one.json()))
               .toList());
     }
   }
@@ -429,12 +417,15 @@ final class ConformanceAdapter {
                 error.reason(),
                 "message",
                 error.getMessage()));
-    if (error instanceof EtalonException.OutcomeUnknown unknown) {
-      json.put("request_id", unknown.requestId().toString());
-    } else if (error instanceof EtalonException.ConditionFailed failed) {
-      json.put("metadata", Map.of("condition", Integer.toString(failed.index())));
-    } else if (error instanceof EtalonException.FunctionFailed failed) {
-      json.put("metadata", Map.of("code", failed.functionCode(), "traceback", failed.traceback()));
+    switch (error) {
+      case EtalonException.OutcomeUnknown unknown ->
+          json.put("request_id", unknown.requestId().toString());
+      case EtalonException.ConditionFailed failed ->
+          json.put("metadata", Map.of("condition", Integer.toString(failed.index())));
+      case EtalonException.FunctionFailed failed ->
+          json.put(
+              "metadata", Map.of("code", failed.functionCode(), "traceback", failed.traceback()));
+      default -> {}
     }
     return json;
   }
