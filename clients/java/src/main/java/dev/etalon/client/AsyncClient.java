@@ -170,16 +170,15 @@ public final class AsyncClient {
     var attempt =
         UnaryCall.read(rest.get(), Methods.SCAN_PAGE, request, page -> Page.of(request, page));
     result.whenComplete((page, error) -> attempt.cancel(true));
-    attempt.whenComplete(
-        (page, error) -> {
-          if (error != null) {
-            result.completeExceptionally(error);
-          } else if (page.entries().isEmpty() && page.nextToken().isPresent()) {
-            readPage(scan.after(page.nextToken().get()), rest, result);
-          } else {
-            result.complete(page);
-          }
-        });
+    attempt.whenComplete((page, error) -> {
+      if (error != null) {
+        result.completeExceptionally(error);
+      } else if (page.entries().isEmpty() && page.nextToken().isPresent()) {
+        readPage(scan.after(page.nextToken().get()), rest, result);
+      } else {
+        result.complete(page);
+      }
+    });
   }
 
   private Wire.GetRequest getRequest(Key key) {

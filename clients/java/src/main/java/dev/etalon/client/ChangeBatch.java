@@ -56,13 +56,10 @@ public record ChangeBatch(
   static ChangeBatch of(Wire.WatchResponse response, Optional<EtalonException> outage) {
     List<Event> events =
         response.getEventsList().stream()
-            .map(
-                event ->
-                    new Event(
-                        event.getChangesList().stream()
-                            .map(change -> change(event, change))
-                            .toList(),
-                        Instant.ofEpochMilli(event.getTimeMillis())))
+            .map(event ->
+                new Event(
+                    event.getChangesList().stream().map(change -> change(event, change)).toList(),
+                    Instant.ofEpochMilli(event.getTimeMillis())))
             .toList();
     return new ChangeBatch(
         events,

@@ -36,12 +36,11 @@ public final class MapResult {
   public Optional<EtalonException> error() {
     return Optional.of(wire.getError())
         .filter(error -> wire.hasError())
-        .map(
-            error ->
-                Failure.error(
-                    Status.fromCodeValue(error.getCode()).getCode(),
-                    error.getReason(),
-                    error.getMessage(),
-                    error.getMetadataMap()));
+        .map(error ->
+            Failure.error(
+                Status.fromCodeValue(error.getCode()).getCode(),
+                error.getReason(),
+                error.getMessage(),
+                error.getMetadataMap()));
   }
 }

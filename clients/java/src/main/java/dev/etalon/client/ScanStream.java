@@ -26,12 +26,11 @@ final class ScanStream extends ResumableStream<Wire.ScanRequest, Wire.ScanRespon
         .setResumeToken(page.getResumeToken())
         .setLimit(Math.max(limit - page.getRecordsCount(), 0));
     return page.getRecordsList().stream()
-        .map(
-            one ->
-                Entry.of(
-                    new Key(new ShardingKey(one.getShardingKey()), one.getSpace(), one.getKey()),
-                    one.getValue(),
-                    one.getExpiresAtMillis()))
+        .map(one ->
+            Entry.of(
+                new Key(new ShardingKey(one.getShardingKey()), one.getSpace(), one.getKey()),
+                one.getValue(),
+                one.getExpiresAtMillis()))
         .toList();
   }
 }

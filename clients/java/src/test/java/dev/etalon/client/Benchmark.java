@@ -114,11 +114,10 @@ final class Benchmark {
     while (Call.now() < start + ROUND_MS) {
       room.acquire();
       work.apply(Long.toString(calls++ % 1000))
-          .whenComplete(
-              (result, error) -> {
-                Optional.ofNullable(error).ifPresent(failure::completeExceptionally);
-                room.release();
-              });
+          .whenComplete((result, error) -> {
+            Optional.ofNullable(error).ifPresent(failure::completeExceptionally);
+            room.release();
+          });
     }
     room.acquire(IN_FLIGHT);
     failure.getNow(null);
