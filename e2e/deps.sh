@@ -87,13 +87,13 @@ etalon_pinned_go() {
   export ETALON_GO=$target/bin/go
 }
 
-# Sets ETALON_GO to a Go for the tests: an installed one from 1.24 on, or else the pinned one.
+# Sets ETALON_GO to a Go for the tests: an installed one from 1.27 on, or else the pinned one.
 etalon_go() {
   local candidate version
   for candidate in "${ETALON_GO:-}" "$(command -v go)" /usr/local/go/bin/go; do
     [ -x "$candidate" ] || continue
     version=$("$candidate" env GOVERSION 2>/dev/null)
-    if [ "$(printf '%s\n' 1.24 "${version#go}" | sort -V | head -n 1)" = 1.24 ]; then
+    if [ "$(printf '%s\n' 1.27 "${version#go}" | sort -V | head -n 1)" = 1.27 ]; then
       export ETALON_GO=$candidate
       return 0
     fi

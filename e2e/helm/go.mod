@@ -1,6 +1,9 @@
 module etalon.dev/e2e/helm
 
-go 1.24.0
+go 1.27
+
+// The programs keep the runtime defaults of the Go that they were released with.
+godebug default=go1.24
 
 tool helm.sh/helm/v3/cmd/helm
 

@@ -1,6 +1,9 @@
 module etalon.dev/e2e/cluster/cmd
 
-go 1.24.0
+go 1.27
+
+// The programs keep the runtime defaults of the Go that they were released with.
+godebug default=go1.24
 
 require (
 	github.com/coredns/coredns v1.13.1
