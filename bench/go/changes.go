@@ -278,13 +278,11 @@ func watchKeys(ctx context.Context, s settings, w watchable) (figures, error) {
 	defer running.Wait()
 	defer fail(nil)
 	spawn := func(work func() error) {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			if err := work(); err != nil {
 				fail(err)
 			}
-		}()
+		})
 	}
 	idle := func(duration time.Duration) (float64, error) {
 		_ = sleep(ctx, s.duration/5) // Servers settle. The next sleep repeats an error.

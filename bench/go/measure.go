@@ -49,16 +49,14 @@ func inParallel(ctx context.Context, goroutines int, work func(ctx context.Conte
 	defer cancel(nil)
 	var running sync.WaitGroup
 	for i := range goroutines {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			// Each has its own context, as the requests of a server do.
 			own, release := context.WithCancel(ctx)
 			defer release()
 			if err := work(own, i); err != nil {
 				cancel(err)
 			}
-		}()
+		})
 	}
 	running.Wait()
 	return context.Cause(ctx)

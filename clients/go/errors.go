@@ -107,8 +107,7 @@ func (e *Error) GRPCStatus() *status.Status { return status.New(e.Code, e.Messag
 
 // FunctionCode returns the code with which a stored function failed, or "" for any other error or nil.
 func FunctionCode(err error) string {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.FunctionCode
 	}
 	return ""

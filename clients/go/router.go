@@ -119,13 +119,11 @@ func (r *router) serve(ctx context.Context) {
 		r.set.setServing(r, true)
 	}
 	lease := r.set.leaseStream(r, s, cancel)
-	r.receivers.Add(1)
-	go func() {
-		defer r.receivers.Done()
+	r.receivers.Go(func() {
 		defer lease.release()
 		defer cancel()
 		r.receive(s)
-	}()
+	})
 	if s.conn.secret == nil || r.logIn(s) {
 		r.send(s)
 	}

@@ -94,11 +94,9 @@ func startRouterSet(ctx context.Context, addresses []string, config config, queu
 }
 
 func (s *routerSet) spawn(run func()) {
-	s.running.Add(1)
-	go func() {
-		defer s.running.Done()
+	s.running.Go(func() {
 		run()
-	}()
+	})
 }
 
 // wait returns when all connections are closed, after the context has ended.

@@ -147,9 +147,7 @@ func TestCallsGetTheirOwnResponsesWhileStreamsEnd(t *testing.T) {
 	client := connectTo(t, []string{serve(t, router), serve(t, router)}, WithMaxInFlight(24))
 	var running sync.WaitGroup
 	for caller := range 32 {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			for i := range 100 {
 				// Half of the callers give up at about the time when the response arrives.
 				impatient, timeout := caller%2 == 0, patience
@@ -164,7 +162,7 @@ func TestCallsGetTheirOwnResponsesWhileStreamsEnd(t *testing.T) {
 					t.Errorf("%s: got %q, %v", key, value, err)
 				}
 			}
-		}()
+		})
 	}
 	running.Wait()
 	if waking := client.queue.waking.Load(); waking != 0 || streams.Load() < 3 {

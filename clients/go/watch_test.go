@@ -110,11 +110,11 @@ func TestWatchRequestAndBatch(t *testing.T) {
 	want := ChangeBatch{Token: []byte("1"), UnavailableShards: []string{"shard-1"}, DroppedSpaces: []string{"old"}, Events: []ChangeEvent{
 		{Time: time.UnixMilli(1000), Changes: []Change{
 			{Kind: ChangePut, Entry: Entry{Record{alice, "s", "k", []byte("v")}, time.UnixMilli(2000)}, RemovesKeyless: RoutingValue(0)},
-			{Kind: ChangeDelete, Entry: Entry{Record: Record{RoutingValue(0), "s", "d", nil}}},
-			{Kind: ChangeDeleteRange, Entry: Entry{Record: Record{alice, "s", "", nil}}, Start: "b", End: "c"},
-			{Kind: ChangeExpired, Entry: Entry{Record: Record{alice, "s", "e", nil}}},
+			{Kind: ChangeDelete, Record: Record{RoutingValue(0), "s", "d", nil}},
+			{Kind: ChangeDeleteRange, Record: Record{alice, "s", "", nil}, Start: "b", End: "c"},
+			{Kind: ChangeExpired, Record: Record{alice, "s", "e", nil}},
 		}},
-		{Time: time.UnixMilli(1000), Changes: []Change{{Kind: ChangePut, Entry: Entry{Record: Record{Int(7), "orders", "order-12345678", large}}}}},
+		{Time: time.UnixMilli(1000), Changes: []Change{{Kind: ChangePut, Record: Record{Int(7), "orders", "order-12345678", large}}}},
 	}}
 	if got := await(t, reader.elements); !reflect.DeepEqual(got, watchElement{want, nil}) {
 		t.Fatalf("got %.20v", got)
@@ -271,16 +271,14 @@ func TestThousandWatchersOfSingleKeys(t *testing.T) {
 	var done sync.WaitGroup
 	var received atomic.Int32
 	for i := range int64(1000) {
-		done.Add(1)
-		go func() {
-			defer done.Done()
+		done.Go(func() {
 			for batch, err := range client.Watch(t.Context(), Feed{ShardingKey: Int(i)}) {
 				if err == nil && batch.Events[0].Changes[0].ShardingKey == Int(i) {
 					received.Add(1)
 				}
 				return
 			}
-		}()
+		})
 	}
 	eventually(t, "all streams are open", func() bool { return len(streams) == 1000 })
 	client.routers.mu.Lock()

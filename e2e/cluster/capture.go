@@ -38,12 +38,10 @@ func StartCapture(ctx context.Context, c Cluster, pods []string, port int, text 
 			capture.Stop()
 			return nil, err
 		}
-		capture.readers.Add(1)
-		go func() {
-			defer capture.readers.Done()
+		capture.readers.Go(func() {
 			capture.search(packets, []byte(text))
 			_ = command.Wait() // It ends by being killed. If it ends earlier, Bytes does not grow.
-		}()
+		})
 	}
 	return capture, nil
 }

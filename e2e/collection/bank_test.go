@@ -79,9 +79,7 @@ func (o *orders) openBank() *bank {
 		}
 	}
 	for teller := range bankTellers {
-		b.tellers.Add(1)
-		go func() {
-			defer b.tellers.Done()
+		b.tellers.Go(func() {
 			for c := teller; !b.stopping.Load() && o.ctx.Err() == nil; c = (c + bankTellers) % bankCustomers {
 				done := b.acknowledged[c].Load()
 				unchanged := []etalon.Condition{etalon.Equals("accounts", "savings", number(savingsAfter(done)))}
@@ -98,7 +96,7 @@ func (o *orders) openBank() *bank {
 				b.acknowledged[c].Add(1)
 				time.Sleep(20 * time.Millisecond) // The load leaves most of the CPU to the cluster.
 			}
-		}()
+		})
 	}
 	o.t.Cleanup(b.close)
 	return b

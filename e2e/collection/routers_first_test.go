@@ -82,7 +82,7 @@ func (r *routerLogs) followRunning() {
 		o.t.Fatal(err)
 	}
 	const notTerminating = `go-template={{range .items}}{{if not .metadata.deletionTimestamp}}{{.metadata.name}} {{end}}{{end}}`
-	for _, pod := range strings.Fields(o.kubectl("get", "pods", "-l", routerLabel, "--field-selector=status.phase=Running", "-o", notTerminating)) {
+	for pod := range strings.FieldsSeq(o.kubectl("get", "pods", "-l", routerLabel, "--field-selector=status.phase=Running", "-o", notTerminating)) {
 		if r.files[pod] != "" {
 			continue
 		}

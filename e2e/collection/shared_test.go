@@ -40,7 +40,7 @@ func (o *orders) deleteCollection() {
 // request, so a larger one would keep the collection from being ready.
 func (o *orders) reportLargeVolumes() {
 	o.t.Helper()
-	for _, claim := range strings.Fields(o.kubectl("get", "pvc", "-o", "name")) {
+	for claim := range strings.FieldsSeq(o.kubectl("get", "pvc", "-o", "name")) {
 		o.kubectl("patch", claim, "--subresource=status", "--type=merge", "-p", `{"status": {"capacity": {"storage": "100Gi"}}}`)
 	}
 }

@@ -3,6 +3,7 @@ package crd
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -37,9 +38,7 @@ func readFieldTable(t *testing.T) (table fieldTable) {
 
 func merged(base, patch object) object {
 	out := object{}
-	for key, value := range base {
-		out[key] = value
-	}
+	maps.Copy(out, base)
 	for key, value := range patch {
 		old, isObject := out[key].(object)
 		if inner, ok := value.(object); ok && isObject {

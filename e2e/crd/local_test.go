@@ -98,9 +98,7 @@ func compare(t *testing.T, stored object, variations []variation) string {
 	var workers sync.WaitGroup
 	const workerCount = 4
 	for worker := range workerCount {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			for i := worker; i < len(variations); i += workerCount {
 				v := variations[i]
 				remote[i] = submit(v.spec)
@@ -108,7 +106,7 @@ func compare(t *testing.T, stored object, variations []variation) string {
 					t.Errorf("%s %s\n  API server: %.300q\n  local: %.300q\n  %.600s", method, v.path, remote[i], local[i], asJSON(v.spec))
 				}
 			}
-		}()
+		})
 	}
 	workers.Wait()
 	valid := len(slices.DeleteFunc(slices.Clone(remote), func(verdict string) bool { return verdict != "" }))
@@ -173,7 +171,7 @@ func TestBothPlatformsJudgeASpecAlike(t *testing.T) {
 
 func TestBothPlatformsReadYAMLAlike(t *testing.T) {
 	var lines []string
-	for _, value := range strings.Fields(`10 +10 1_0 0x10 0o10 0b10 010 08 10. 10.0 1e1 1.5 .5 -0 '10' "10" 1:10 .inf .nan 1e999 0x _1
+	for value := range strings.FieldsSeq(`10 +10 1_0 0x10 0o10 0b10 010 08 10. 10.0 1e1 1.5 .5 -0 '10' "10" 1:10 .inf .nan 1e999 0x _1
 		true True tRue yes Y on OFF n ~ Null 2026-01-02 1.2.3 é`) {
 		for _, field := range []string{"maxFormat: %s", "paused: %s", "zones:\n    leader: %s"} {
 			lines = append(lines, fmt.Sprintf(field, value))

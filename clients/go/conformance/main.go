@@ -150,15 +150,13 @@ func main() {
 		} else if err != nil {
 			log.Fatalf("cannot read a request: %v", err)
 		}
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			out := answer(client, in)
 			writing.Lock()
 			defer writing.Unlock()
 			if err := encoder.Encode(out); err != nil {
 				log.Fatalf("cannot write a response: %v", err)
 			}
-		}()
+		})
 	}
 }

@@ -114,13 +114,11 @@ func (l *load) insertOnNewConnection() {
 }
 
 func (l *load) repeat(pause time.Duration, step func()) {
-	l.writers.Add(1)
-	go func() {
-		defer l.writers.Done()
+	l.writers.Go(func() {
 		for ; !l.stopping.Load(); time.Sleep(pause) {
 			step()
 		}
-	}()
+	})
 }
 
 // verify requires that exactly the written records are stored.

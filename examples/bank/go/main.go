@@ -92,15 +92,13 @@ func main() {
 	var running sync.WaitGroup
 	start := time.Now()
 	for range tellers {
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			for time.Since(start).Seconds() < seconds {
 				if transfer(ctx, client) {
 					transfers.Add(1)
 				}
 			}
-		}()
+		})
 	}
 	running.Wait()
 
