@@ -2,7 +2,6 @@
 """Rules of the source tree that the compiler does not know. Run with --self-test to see that each rule can fail."""
 
 import functools
-import os
 import pathlib
 import re
 import subprocess
@@ -288,6 +287,10 @@ def check(path, text, headers=""):
     return problems
 
 
+def common_length(a: str, b: str) -> int:
+    return next((index for index, (x, y) in enumerate(zip(a, b)) if x != y), min(len(a), len(b)))
+
+
 def class_sizes(files: dict[str, str]) -> dict[str, int]:
     """The lines of each class's header and of all files that define its members, by "header:Class". `files` are texts by name."""
     code = {path: code_of(text) for path, text in files.items()}
@@ -296,7 +299,7 @@ def class_sizes(files: dict[str, str]) -> dict[str, int]:
     for path, text in code.items():
         for name in {nested or method for nested, method in re.findall(MEMBER, text, re.M)} - declared[path]:
             # Several libraries have a Node or a Driver. A file belongs to the nearest one.
-            distances = [(-len(os.path.commonprefix([path, header])), header) for header, other in parts if other == name]
+            distances = [(-common_length(path, header), header) for header, other in parts if other == name]
             if distances:
                 parts[min(distances)[1], name].add(path)
     return {f"{header}:{name}": sum(files[path].count("\n") for path in paths) for (header, name), paths in parts.items()}
