@@ -19,8 +19,8 @@ class Setup:
 _FORK = "make no call before the fork"
 _LAZY = "--lazy-apps"
 _NO_EVENTLET = "use gevent or threads"
-_UWSGI = "uwsgi-core --plugin python3 --http-socket 127.0.0.1:{port} --module app --need-app --die-on-term --master --processes 4"
-_UWSGI_GEVENT = f"{_UWSGI} --plugin gevent_python3 --gevent 20"
+_UWSGI = "pyuwsgi --http-socket 127.0.0.1:{port} --module app --need-app --die-on-term --master --processes 4"
+_UWSGI_GEVENT = f"{_UWSGI} --gevent 20"
 _GUNICORN = "{python} -m gunicorn --bind 127.0.0.1:{port} --workers 2 --timeout 300 --graceful-timeout 300"
 _GUNICORN_WORKERS = {"sync": "app", "gthread": "--threads 4 app", "gevent": "-k gevent app", "uvicorn": "-k uvicorn.workers.UvicornWorker app:asgi"}
 _CELERY = "{python} -m celery -A celery_app worker --without-mingle --without-gossip --concurrency 3 --pool"
@@ -39,8 +39,6 @@ SETUPS = (
     Setup("uwsgi-gevent-lazy-apps-late-patch", f"{_UWSGI_GEVENT} --gevent-monkey-patch --lazy-apps", processes=4, remedy_if_used="--gevent-early-monkey-patch"),
     *(Setup(f"gunicorn-{name}", f"{_GUNICORN} {options}") for name, options in _GUNICORN_WORKERS.items()),
     *(Setup(f"gunicorn-{name}-preload", f"{_GUNICORN} --preload {options}", remedy_if_used=_FORK) for name, options in _GUNICORN_WORKERS.items()),
-    Setup("gunicorn-eventlet", f"{_GUNICORN} -k eventlet app", remedy=_NO_EVENTLET),
-    Setup("gunicorn-eventlet-preload", f"{_GUNICORN} --preload -k eventlet app", remedy=_NO_EVENTLET),
     Setup("uvicorn", "{python} -m uvicorn --port {port} --workers 2 --timeout-worker-healthcheck 300 app:asgi"),
     Setup("mod_wsgi", f"{_APACHE} -D MAIN_INTERPRETER"),
     Setup("mod_wsgi-subinterpreter", _APACHE, remedy="WSGIApplicationGroup %{GLOBAL}"),
