@@ -49,11 +49,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--bin", type=Path, required=True, help="directory of the programs")
     parser.add_argument("--only", default="", help="regular expression for the names of the cases")
+    parser.add_argument("--skip", default="^$", help="regular expression for the names of cases to leave out")
     parser.add_argument("--jobs", type=int, default=2, help="cases that run at a time")
     parser.add_argument("--base-port", type=int, default=random.randrange(10_000, 30_000), help="lowest of the 200 ports used")
     options = parser.parse_args()
     cases = {name: (setup, when == "used") for setup in SETUPS for when in ("created", "used")
-             if re.search(options.only, name := f"{setup.name}/{when}")}
+             if re.search(options.only, name := f"{setup.name}/{when}") and not re.search(options.skip, name)}
     if not cases:
         parser.error(f"no case matches {options.only}")
     # Apache's workers may not be allowed to read the checkout.

@@ -50,6 +50,6 @@ SETUPS = (
     Setup("rq-preload", "{python} rq_app.py", "rq_app.py", jobs=10, remedy_if_used=_FORK),
     Setup("dramatiq", "{python} -m dramatiq dramatiq_app --processes 2 --threads 4", "dramatiq_app.py"),
     Setup("multiprocessing-fork", "{python} pool_app.py fork", STDIN, remedy_if_used=_FORK),
-    Setup("multiprocessing-forkserver", "{python} pool_app.py forkserver", STDIN),
+    Setup("multiprocessing-forkserver", "{python} pool_app.py forkserver", STDIN, remedy_if_used=_FORK),  # It imports the main module first.
     Setup("multiprocessing-spawn", "{python} pool_app.py spawn", STDIN),
 )

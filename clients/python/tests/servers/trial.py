@@ -40,7 +40,7 @@ class Trial:
         self._sent = 0
         self._environment = os.environ | {
             "APP_DIRECTORY": str(self.directory), "APP_ROUTERS": routers, "APP_PORT": str(port), "APP_REDIS": f"redis://127.0.0.1:{port}",
-            "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",  # An embedded Python finds its library through this.
+            "APP_PYTHON_HOME": sys.base_prefix,
             "PYTHONPATH": f"{self._code}:{os.environ.get('PYTHONPATH', '')}"}
 
     def run(self) -> str:
