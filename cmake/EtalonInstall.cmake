@@ -5,12 +5,15 @@ include(GNUInstallDirs)
 set(installed_programs etalon-storage etalon-router etalon-sidecar etalon-operator etalonctl)
 install(TARGETS ${installed_programs})
 
-# The distribution's own C++ library is too old for the programs.
+# The distribution's own C++ library is too old for the programs. The build tree has the same layout as the installed one,
+# because a search path that CMake must rewrite ends in an empty entry, which stands for the working directory.
 foreach(library ${ETALON_GCC_RUNTIME})
   cmake_path(GET library FILENAME name)
   file(REAL_PATH ${library} file)
   install(FILES ${file} DESTINATION lib/etalon RENAME ${name})
-  set_target_properties(${installed_programs} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/etalon)
+  file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/lib/etalon)
+  file(CREATE_LINK ${file} ${PROJECT_BINARY_DIR}/lib/etalon/${name} SYMBOLIC)
+  set_target_properties(${installed_programs} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/etalon BUILD_WITH_INSTALL_RPATH ON)
 endforeach()
 
 # kubectl finds plugins by their file name. The link is relative, so the installed tree can be moved.
