@@ -12,7 +12,7 @@ etalon_library(
         testing/certificates.cc testing/hostile_server.cc
   ALONE rest_transport.cc)
 # GCC falsely reports a copy of one byte in the library's container_buffer.
-set_property(SOURCE rest_transport.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-array-bounds)
+set_property(SOURCE rest_transport.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-array-bounds -Wno-stringop-overflow)
 if(ETALON_SANITIZE)
   # Debian's library has type information of its own for the templates of its headers: all its streams look wrong.
   set_property(SOURCE rest_transport.cc APPEND PROPERTY COMPILE_OPTIONS -fno-sanitize=vptr)
