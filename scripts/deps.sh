@@ -48,7 +48,7 @@ etalon_is_debian_12() { grep -qs '^12\.' /etc/debian_version; }
 
 # etalon_version COMMAND...: prints the version in the first line of the command's output, or nothing.
 etalon_version() {
-  "$@" 2>/dev/null | sed -nE '1{s/\([^)]*\)//g; s/^(.* )?([0-9]+(\.[0-9]+)+).*/\2/; /^[0-9.]+$/p}' || true
+  "$@" 2>/dev/null | sed -nE '1{s/\([^)]*\)//g; s/^(.* )?v?([0-9]+(\.[0-9]+)+).*/\2/; s/^javac //; /^[0-9.]+$/p}' || true
 }
 
 # etalon_at_least VERSION OLDEST

@@ -105,6 +105,10 @@ class DepsTest(unittest.TestCase):
         self.assertRegex(self.shell(command), f"^{selected}etalon: installing cmake .*\ncmake>=4.4\n$")
         self.assertEqual(self.shell(command), selected)
 
+    def test_new_enough_tools_of_the_clients_are_kept(self):
+        self.tools({"node": "v26.0.0", "javac": "javac 25", "mvn": "Apache Maven 3.10.3 (4234abdc)"})
+        self.assertEqual(self.shell(". clients/deps.sh; etalon_java_and_node_install"), "")
+
     def test_a_failed_installation_is_tried_again(self):
         self.tools({"cmake": "cmake version 3.25.1"})
         self.script("micromamba", 'mkdir -p "$5"; echo no network; exit 1')
