@@ -90,7 +90,7 @@ tutorial() (
   node readme.mjs >"$work/step.out" 2>&1
   for name in docs/develop/{connecting,retries,changes}.md clients/java/README.md; do code java "$name"; done >blocks
   { grep '^import' blocks; echo 'class Develop { public static void main(String[] args) {'; grep -v '^import' blocks; echo '}}'; } >Develop.java
-  java -ea -cp 'lib/*' Develop.java >"$work/step.out" 2>&1
+  java -ea --enable-native-access=ALL-UNNAMED -cp 'lib/*' Develop.java >"$work/step.out" 2>&1
 )
 tutorial  # Bash ignores "set -e" in a function that is called before "||".
 [ $? -eq 0 ] || fail "docs/start/first-application.md and the pages that use its collection"

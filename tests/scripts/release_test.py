@@ -61,7 +61,7 @@ class GoTest(ToolTest):
         self.shell(f"{self.target}/pkg/tool/compile")
 
     def test_the_tests_use_an_installed_go(self):
-        self.installed_go("1.24.0")
+        self.installed_go("1.27.0")
         self.assertEqual(self.select("etalon_go"), f"{self.work}/go\n")
 
     def test_a_wrong_or_unknown_checksum_installs_nothing(self):
