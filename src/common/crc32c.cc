@@ -6,6 +6,7 @@
 #if defined(__x86_64__)
 #include <nmmintrin.h>
 #elif defined(__AARCH64EL__) && defined(__linux__)
+#include <arm_acle.h>
 #include <sys/auxv.h>
 #endif
 
@@ -44,18 +45,15 @@ __attribute__((target("sse4.2"))) std::uint32_t ExtendSse(std::uint32_t crc,
   return crc;
 }
 #elif defined(__AARCH64EL__) && defined(__linux__)
-// The instructions are optional in ARMv8.0. This uses assembly because clang 14 declares their
-// intrinsics only if the whole file is compiled for a processor that has them.
-std::uint32_t ExtendArm64(std::uint32_t crc, std::string_view data) {
+// The instructions are optional in ARMv8.0.
+[[gnu::target("+crc")]] std::uint32_t ExtendArm64(std::uint32_t crc, std::string_view data) {
   while (data.size() >= 8) {
     std::uint64_t word;
     std::memcpy(&word, data.data(), 8);
-    asm volatile(".arch_extension crc\ncrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+    crc = __crc32cd(crc, word);
     data.remove_prefix(8);
   }
-  for (char c : data) {
-    asm volatile(".arch_extension crc\ncrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(c));
-  }
+  for (char c : data) crc = __crc32cb(crc, static_cast<std::uint8_t>(c));
   return crc;
 }
 #endif
