@@ -122,7 +122,7 @@ Result<v1::Target> ParseKey(Target& target, const std::string& text) {
     return key;
   }
   key.set_string_key(text);
-  auto as_text = target.router().BucketId(key, target.timeout());
+  auto as_text = target.BucketOf(key);
   if (as_text.ok()) return key;
   if (as_text.status().code() != Code::kInvalidArgument) return as_text.status();
   std::int64_t value = 0;

@@ -17,7 +17,7 @@ Status RunRangeDelete(Target& target, Format format, const v1::Target& key,
   ETALON_ASSIGN_OR_RETURN(const auto store,
                           StoreClient::Open(target, StoreClient::Use::kInteractive));
   if (keyless) {
-    ETALON_ASSIGN_OR_RETURN(const auto place, target.router().BucketId(key, target.timeout()));
+    ETALON_ASSIGN_OR_RETURN(const auto place, target.BucketOf(key));
     const api::v1::ShardingKey hash = ToShardingKey(RoutingValue(place.routing_value()));
     ETALON_RETURN_IF_ERROR(store->Execute(ChangeRequest(hash, change)).status());
   }

@@ -481,7 +481,10 @@ Status ShowRebalancer(Target& target, Format format) {
 }
 
 Status ShowRoute(Target& target, Format format, const v1::Target& key) {
-  ETALON_ASSIGN_OR_RETURN(const auto route, target.router().Route(key, target.timeout()));
+  const auto ask = [&](rpc::RouterClient& router, Duration left) {
+    return router.Route(key, left);
+  };
+  ETALON_ASSIGN_OR_RETURN(const auto route, target.AskRouter(target.timeout(), ask));
   Table table({"VALUE", "BUCKET", "LEVEL", "SHARD", "EPOCH", "LEADER"});
   table.Row({route.routing_value(), route.bucket().number(), route.bucket().level(),
              route.shard_name(), route.epoch(),

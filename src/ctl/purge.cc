@@ -229,7 +229,7 @@ Status Purge(Target& target, Format format, const std::optional<v1::Target>& key
   if (key) {
     if (key->has_bucket()) return InvalidArgument("purge needs a sharding key, not a bucket");
     ETALON_RETURN_IF_ERROR(target.Connect());
-    ETALON_ASSIGN_OR_RETURN(const auto place, target.router().BucketId(*key, target.timeout()));
+    ETALON_ASSIGN_OR_RETURN(const auto place, target.BucketOf(*key));
     routing_value = place.routing_value();
   }
   ETALON_ASSIGN_OR_RETURN(PurgeRound round,

@@ -63,7 +63,7 @@ Result<ScanListing> ScanSnapshot(Target& target, const v1::Target& key, const st
 // What all records of a page have in common.
 Result<v1::Record> CommonPartOfPage(Target& target, const v1::Target& key,
                                     const std::string& space) {
-  ETALON_ASSIGN_OR_RETURN(const auto place, target.router().BucketId(key, target.timeout()));
+  ETALON_ASSIGN_OR_RETURN(const auto place, target.BucketOf(key));
   v1::Record common;
   common.set_space(space);
   common.set_routing_value(place.routing_value());

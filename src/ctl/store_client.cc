@@ -142,10 +142,14 @@ Duration CallTimeout(const Target& target) {
 }
 
 Result<std::string> CallRouter(Target& target, const v1::ClientCall& call, bool repeat) {
+  if (call.request().client() == 0) {
+    return target.AskRouter(CallTimeout(target), [&](rpc::RouterClient& router, Duration left) {
+      return router.Call(call, left);
+    });
+  }
   const auto send = [&](const v1::ClientCall& attempt, Duration timeout) {
     return target.router().Call(attempt, timeout);
   };
-  if (call.request().client() == 0) return send(call, CallTimeout(target));
   return RunUntypedWrite(call, CallTimeout(target), repeat, send);
 }
 

@@ -3,12 +3,14 @@
 #include <grpcpp/server_builder.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <future>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "ctl/untyped_write.h"
 #include "etalon/v1/services.grpc.pb.h"
@@ -22,6 +24,10 @@ class UntypedRouter final : public v1::Router::Service {
   grpc::Status Info(grpc::ServerContext*, const v1::RouterInfoRequest*,
                     v1::RouterInfoResponse* info) override {
     info->set_topology_version(1);
+    return grpc::Status::OK;
+  }
+  grpc::Status BucketId(grpc::ServerContext*, const v1::BucketIdRequest*,
+                        v1::BucketIdResponse*) override {
     return grpc::Status::OK;
   }
   grpc::Status Call(grpc::ServerContext*, const v1::ClientCall* call,
@@ -109,6 +115,34 @@ TEST(StoreClient, FallsBackToTheRouterServiceAndDoesNotWaitForARouterThatIsDown)
   const Status down = open()->Execute(insert).status();
   EXPECT_EQ(down.code(), Code::kUnavailable);
   EXPECT_EQ(down.reason(), Reason::kUnreachableReplicaset);
+}
+
+TEST(Target, AsksAnotherRouterWhenOneHasStopped) {
+  std::array<UntypedRouter, 3> routers;
+  std::vector<std::unique_ptr<grpc::Server>> servers;
+  std::vector<std::string> addresses;
+  for (UntypedRouter& router : routers) {
+    int port = 0;
+    grpc::ServerBuilder builder;
+    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+    builder.RegisterService(&router);
+    servers.push_back(builder.BuildAndStart());
+    addresses.push_back("127.0.0.1:" + std::to_string(port));
+  }
+  auto target = Target::OpenRouters(addresses, std::chrono::minutes(1));
+  ASSERT_TRUE(target.ok()) << target.status().ToString();
+
+  servers[0]->Shutdown(std::chrono::system_clock::now());
+  EXPECT_EQ(target->BucketOf({}).status().code(), Code::kOk);
+
+  servers[1]->Shutdown(std::chrono::system_clock::now());
+  v1::ClientCall get;
+  get.set_function("get");
+  EXPECT_EQ(CallRouter(*target, get).status().code(), Code::kOk);
+  EXPECT_EQ(routers[2].last().function(), "get");
+
+  servers[2]->Shutdown(std::chrono::system_clock::now());
+  EXPECT_EQ(target->BucketOf({}).status().reason(), Reason::kUnreachableReplicaset);
 }
 
 TEST(UntypedWrite, EndsBeforeItsIdAndRaisesTheExpiryUnlessItIsARepeat) {

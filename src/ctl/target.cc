@@ -282,9 +282,27 @@ rpc::RouterClient& Target::router() {
                            [](const Router& r) { return r.info.has_value(); });
     if (it == routers_.end()) it = routers_.begin();
     ETALON_CHECK(it != routers_.end(), "Connect must succeed before a router is used");
+    router_index_ = it - routers_.begin();
     router_ = std::make_unique<rpc::RouterClient>(it->address, addressee_, router_credentials_);
   }
   return *router_;
+}
+
+bool Target::FailOver(const Status& failure) {
+  const Reason reason = failure.reason();
+  if (reason != Reason::kUnreachableReplicaset && reason != Reason::kRouterIsDisabled) return false;
+  // A tunnel changes to another router by itself.
+  if (!tunnel_address_.empty()) return false;
+  router_index_ = (router_index_ + 1) % routers_.size();
+  router_ = std::make_unique<rpc::RouterClient>(routers_[router_index_].address, addressee_,
+                                                router_credentials_);
+  return true;
+}
+
+Result<v1::BucketIdResponse> Target::BucketOf(const v1::Target& key) {
+  return AskRouter(timeout_, [&](rpc::RouterClient& client, Duration timeout) {
+    return client.BucketId(key, timeout);
+  });
 }
 
 std::vector<std::string> Target::router_addresses() const {

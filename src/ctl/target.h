@@ -2,6 +2,8 @@
 // gRPC.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
@@ -74,6 +76,20 @@ class Target {
     return connections_->Storage(replica);
   }
   rpc::RouterClient& router();  // after Connect: the first one that responds, else the first
+  // Runs `ask(router, time_left)`, which must be safe to repeat. If that router has stopped or is
+  // stopping, it asks each of the others once.
+  template <class Ask>
+  auto AskRouter(Duration timeout, const Ask& ask) {
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
+    for (std::size_t asked = 1;; ++asked) {
+      auto answer = ask(router(), timeout);
+      timeout = deadline - std::chrono::steady_clock::now();
+      if (asked >= routers_.size() || timeout <= Duration::zero() || !FailOver(answer.status()))
+        return answer;
+    }
+  }
+  // The bucket of a sharding key, according to the routers.
+  Result<v1::BucketIdResponse> BucketOf(const v1::Target& key);
   std::vector<std::string> router_addresses() const;
   Duration timeout() const { return timeout_; }
   Login& login() const { return *login_; }
@@ -89,6 +105,8 @@ class Target {
   Status ConnectThroughTunnel(RouterTunnel& tunnel);
   // As Connections::Observe, but tells a user who is not an admin from a wrong credential.
   Status ObserveAsAdmin(const std::vector<Replica*>& replicas, const std::vector<Router*>& routers);
+  // Makes router() the next one and returns true, if that may avoid `failure`.
+  bool FailOver(const Status& failure);
   // Makes router() use the login's current credentials.
   Status UpdateRouterCredentials();
 
@@ -104,6 +122,7 @@ class Target {
   std::string tunnel_address_;
   security::SharedCredentials router_credentials_;
   std::unique_ptr<rpc::RouterClient> router_;
+  std::size_t router_index_ = 0;  // Where router_ was in routers_.
 };
 
 }  // namespace etalon::ctl
