@@ -3,7 +3,7 @@
 # The presets that use clang (asan, clang) go without: with ETALON_BATCH=1 every include that is missing is found there.
 #
 # ccache needs -fpch-preprocess; gRPC brings -pthread, and a precompiled header is of one set of flags.
-# In a precompiled header gcc 12 does not know any more which code is the system's, and warns of the insides of
+# In a precompiled header GCC does not know any more which code is the system's, and warns of the insides of
 # std::string (GCC bug 105329 and its like).
 set(ETALON_PRECOMPILED_OPTIONS -fpch-preprocess -pthread -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
 set(ETALON_PRECOMPILED <algorithm> <chrono> <cstdint> <deque> <functional> <map> <memory> <optional> <set> <string>

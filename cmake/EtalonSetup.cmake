@@ -44,6 +44,11 @@ if(ETALON_LLD)
   add_link_options(-fuse-ld=lld)
 endif()
 
+# Only Debian's GCC passes these by default. Without the first, images contain libraries that no program uses.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  add_link_options(LINKER:--as-needed,--build-id)
+endif()
+
 # Debug information costs most of the build's time and space; line tables are enough for a stack.
 set(level 1)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT ETALON_SANITIZE)
@@ -89,7 +94,7 @@ set(ETALON_WARNINGS -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtu
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   list(APPEND ETALON_WARNINGS -Wthread-safety)
 elseif(CMAKE_BUILD_TYPE STREQUAL Release)
-  # At -O3, GCC 12 reports these falsely inside std::string and fmt (GCC bug 105329 and its like).
+  # At -O3, GCC reports these falsely inside std::string and fmt (GCC bug 105329 and its like).
   list(APPEND ETALON_WARNINGS -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
 endif()
 if(ETALON_WERROR)

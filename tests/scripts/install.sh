@@ -55,7 +55,7 @@ dpkg-deb --extract "$package" unpacked
 depends=$(dpkg-deb --field "$package" Depends)
 while read -r library; do
   [ ! -f "unpacked/usr/lib/etalon/$library" ] || continue
-  owner=$(dpkg-query --search "*/$library" | sed -nE "s/^([^ :]+):$(dpkg --print-architecture): .*/\1/p" | sort -u)
+  owner=$(dpkg-query --search "*/$library" | sed -nE "s/^([^ :]+)(:$(dpkg --print-architecture))?: .*/\1/p" | sort -u)
   tr -s ',| ' '\n' <<<"$depends" | grep -xF -- "$owner" >/dev/null || fail "$library of '$owner' is not in Depends: $depends"
 done < <(objdump -p unpacked/usr/bin/* | awk '$1 == "NEEDED" {print $2}' | sort -u)
 check_tree "$(realpath unpacked/usr)"
