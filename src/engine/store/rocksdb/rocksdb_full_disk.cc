@@ -122,11 +122,15 @@ std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(
   return std::make_shared<FullDiskGuard>(base);
 }
 
+// Setting an option writes such an update, even if it already has that value.
+rocksdb::Status WriteEmptyManifestUpdate(rocksdb::DB& db) {
+  return db.SetOptions({{"periodic_compaction_seconds", "0"}});
+}
+
 void StartNewManifest(rocksdb::DB& db) {
   for (const bool refuses : {true, false}) {
     refuses_manifest_updates = refuses;
-    // Setting an option writes an empty update, even if it already has that value.
-    db.SetOptions({{"periodic_compaction_seconds", "0"}}).PermitUncheckedError();
+    WriteEmptyManifestUpdate(db).PermitUncheckedError();
   }
 }
 

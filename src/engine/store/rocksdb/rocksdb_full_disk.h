@@ -19,6 +19,9 @@ namespace etalon::store {
 std::shared_ptr<rocksdb::FileSystem> NewFullDiskGuard(
     const std::shared_ptr<rocksdb::FileSystem>& base);
 
+// Succeeds only if the manifest can be written. Waits for the disk.
+rocksdb::Status WriteEmptyManifestUpdate(rocksdb::DB& db);
+
 // Tries to make a database on that file system continue in a new manifest, which lists only its
 // current tables. RocksDB 7.8 has no call for this, but does so after a failed update. So an empty
 // update fails as it would on a full disk. Waits for the disk.

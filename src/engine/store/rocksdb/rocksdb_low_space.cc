@@ -58,6 +58,7 @@ void LowSpaceCompactor::NoteFailures() {
 }
 
 bool LowSpaceCompactor::Update() {
+  background_.ResumeDeletions(db_);
   if (!enabled_) return false;
   NoteFailures();
   // A failed measurement leaves the previous one in effect.

@@ -32,7 +32,8 @@ class LowSpaceCompactor {
 
   void SetReserve(std::uint64_t bytes) { reserve_bytes_ = bytes; }
 
-  // Measures the disk, and turns RocksDB's compactions off or on. Returns whether that changed.
+  // Frees the files that a failure has kept, measures the disk, and turns RocksDB's compactions off
+  // or on. Returns whether that setting changed.
   bool Update();
   // Whether RocksDB's compactions are off.
   bool active() const { return active_; }

@@ -238,6 +238,21 @@ TEST_F(ReclaimTest, ContinuesAfterTheDiskWasFull) {
   ExpectShrinksTo(before / kBytes - 0.03);
 }
 
+// RocksDB stops deleting files after such a failure, and no checkpoint follows here.
+TEST_F(ReclaimTest, ContinuesAfterTheManifestFoundNoSpace) {
+  auto snapshot = store_->NewSnapshot();
+  Drop(100, 500);
+  const auto before = static_cast<double>(TableBytes());
+  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+  snapshot.reset();
+  ASSERT_TRUE(BecomesTrue([this] { return IsCompacting(); }));
+  harness_.fs().FailSyncs("MANIFEST", 0);
+  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+  ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
+  harness_.fs().FailSyncs("", 0);
+  ExpectShrinksTo(before / kBytes - 0.03);
+}
+
 TEST_F(ReclaimTest, ThousandsOfRangesThatAreDeletedDuringACompaction) {
   harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
   Drop(100, 500);

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "engine/store/rocksdb/rocksdb_files.h"
+#include "engine/store/rocksdb/rocksdb_full_disk.h"
 
 namespace etalon::store {
 namespace {
@@ -73,6 +74,10 @@ void BackgroundState::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
       return SetDamage(std::exchange(*error, rocksdb::Status::OK()));
     }
     if (error->IsNoSpace()) ++compactions_without_space_;
+  }
+  if (reason == rocksdb::BackgroundErrorReason::kManifestWrite ||
+      reason == rocksdb::BackgroundErrorReason::kManifestWriteNoWAL) {
+    keeps_files_ = true;
   }
   SetError(*error);
   if (error->IsNoSpace()) *error = rocksdb::Status::OK();
@@ -139,6 +144,20 @@ rocksdb::Status BackgroundState::AwaitLevel0(rocksdb::DB& db) {
   return stopped_ ? rocksdb::Status::ShutdownInProgress() : error_;
 }
 
+void BackgroundState::ResumeDeletions(rocksdb::DB& db) {
+  const std::unique_lock no_export(export_mutex_, std::try_to_lock);
+  if (!no_export || !keeps_files_.exchange(false)) return;
+  if (!WriteEmptyManifestUpdate(db).ok()) {
+    keeps_files_ = true;
+    return;
+  }
+#if ROCKSDB_MAJOR >= 9
+  db.EnableFileDeletions().PermitUncheckedError();
+#else
+  db.EnableFileDeletions(/*force=*/true).PermitUncheckedError();
+#endif
+}
+
 rocksdb::Status TableWriter::RemoveLeftovers(rocksdb::Env& env, const std::string& dir) {
   std::vector<std::string> names;
   rocksdb::Status status = env.GetChildren(dir, &names);
@@ -151,10 +170,7 @@ rocksdb::Status TableWriter::RemoveLeftovers(rocksdb::Env& env, const std::strin
 }
 
 rocksdb::Status TableWriter::Write(const Delta& delta) {
-  if (!state_.error().ok()) {
-    keeps_files_ = true;
-    state_.SetError(rocksdb::Status::OK());
-  }
+  if (state_.failed()) state_.SetError(rocksdb::Status::OK());
   rocksdb::Status status = IngestQueued();
   if (status.ok()) status = state_.AwaitLevel0(db_);
   if (status.ok() && !delta.empty()) status = WriteAndIngest(delta);
@@ -196,6 +212,7 @@ rocksdb::Status TableWriter::Export(const std::string& path) {
   rocksdb::Status status = rocksdb::Checkpoint::Create(&db_, &created);
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(created);
   if (!status.ok()) return status;
+  const auto exporting = state_.BeginExport();
   // The memtable is empty, and a flush would wait while level 0 is full.
   return checkpoint->CreateCheckpoint(
       path, /*log_size_for_flush=*/std::numeric_limits<std::uint64_t>::max());
@@ -288,14 +305,6 @@ rocksdb::Status TableWriter::Ingest(const std::string& path, bool numbered, Orig
     static_cast<void>(database_->Convert(taken));
     options.snapshot_consistency = true;
     taken = db_.IngestExternalFile({path, path}, options);
-  }
-  // The manifest is whole again by now.
-  if (taken.ok() && std::exchange(keeps_files_, false)) {
-#if ROCKSDB_MAJOR >= 9
-    taken = db_.EnableFileDeletions();
-#else
-    taken = db_.EnableFileDeletions(/*force=*/true);
-#endif
   }
   return taken;
 }

@@ -53,7 +53,16 @@ class BackgroundState final : public rocksdb::EventListener {
   // Waits until level 0 can take another file, or until a failure.
   rocksdb::Status AwaitLevel0(rocksdb::DB& db);
 
+  // RocksDB keeps all obsolete files after a failed update of the manifest. This has it delete them
+  // again if a new update succeeds. It does nothing during an export, which needs its files.
+  void ResumeDeletions(rocksdb::DB& db);
+  // The export lasts as long as the result.
+  std::unique_lock<std::mutex> BeginExport() { return std::unique_lock(export_mutex_); }
+
  private:
+  std::mutex export_mutex_;
+  std::atomic<bool> keeps_files_ = false;
+
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   rocksdb::Status error_;
@@ -105,8 +114,6 @@ class TableWriter {
   rocksdb::DB& db_;
   BackgroundState& state_;
   Frontiers& frontiers_;
-  // After an error, RocksDB may keep obsolete files until deletions are enabled again.
-  bool keeps_files_ = false;
   std::deque<std::pair<TableRef, bool>> queued_;  // The arguments of AddTable.
   std::uint64_t tables_ingested_ = 0;
 };
