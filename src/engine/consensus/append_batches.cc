@@ -7,7 +7,6 @@
 namespace etalon::consensus {
 
 void AppendBatches::Rank(const std::map<MemberId, LogIndex>& matched) {
-  if (matched.empty()) timed_.reset();
   // In a tie the roles stay, because a change sends a batch early.
   std::vector<std::tuple<LogIndex, bool, MemberId>> slowest_first;
   slowest_first.reserve(matched.size());
@@ -21,20 +20,6 @@ void AppendBatches::Rank(const std::map<MemberId, LogIndex>& matched) {
 
 bool AppendBatches::IsSpare(MemberId member) const {
   return std::find(spare_.begin(), spare_.end(), member) != spare_.end();
-}
-
-void AppendBatches::TimeCommits(LogIndex last, LogIndex commit, SteadyTime now) {
-  if (timed_ && commit >= timed_->index) {
-    const Duration sample = std::min<Duration>(now - timed_->appended_at, kLongestDelay);
-    commit_time_ += (sample - commit_time_) / 8;
-    timed_.reset();
-  }
-  if (!timed_ && last > commit) timed_ = {last, now};
-}
-
-Duration AppendBatches::Delay() const {
-  constexpr int kCommitsPerBatch = 10;
-  return std::min(kCommitsPerBatch * commit_time_, kLongestDelay);
 }
 
 bool AppendBatches::Hold(MemberId to, const std::string& append) {

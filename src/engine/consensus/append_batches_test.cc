@@ -57,22 +57,6 @@ TEST(AppendBatchesTest, ABatchIsBoundedAndOrdered) {
   EXPECT_FALSE(batches.Hold(spare, "x"));
 }
 
-TEST(AppendBatchesTest, TheDelayFollowsTheCommitTime) {
-  AppendBatches batches;
-  SteadyTime now;
-  LogIndex commit;
-  const auto delay_for = [&](Duration commit_time) {
-    for (int i = 0; i < 100; ++i, now += std::chrono::seconds(1)) {
-      batches.TimeCommits(commit.Next(), commit, now);
-      commit = commit.Next();
-      batches.TimeCommits(commit, commit, now + commit_time);
-    }
-    return std::chrono::round<milliseconds>(batches.Delay());
-  };
-  EXPECT_EQ(delay_for(milliseconds(500)), AppendBatches::kLongestDelay);
-  EXPECT_EQ(delay_for(std::chrono::microseconds(200)), milliseconds(2));
-}
-
 class BatchingLeaderTest : public ::testing::Test {
  protected:
   struct Lag {  // In entries.
@@ -113,7 +97,7 @@ class BatchingLeaderTest : public ::testing::Test {
   }
 
   static constexpr Duration kInterval = milliseconds(8);
-  static constexpr std::uint64_t kLongestBatch = AppendBatches::kLongestDelay / kInterval;
+  static constexpr std::uint64_t kLongestBatch = AppendBatches::kDelay / kInterval;
   SimShard shard_{1};
   SimNode* leader_ = nullptr;
 };
@@ -123,7 +107,7 @@ TEST_F(BatchingLeaderTest, OneFollowerLagsAndNoCommitWaits) {
   EXPECT_EQ(lag.commit, 0U);
   EXPECT_GE(lag.slowest_log, 2U);
   EXPECT_LE(lag.slowest_log, kLongestBatch);
-  shard_.world.RunFor(AppendBatches::kLongestDelay);
+  shard_.world.RunFor(AppendBatches::kDelay);
   EXPECT_EQ(Slowest().log().Last(), leader_->log().Last());
 
   leader_->replica().BatchAppends(false);

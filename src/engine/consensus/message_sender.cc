@@ -25,7 +25,7 @@ bool MessageSender::Send(const Message& message) {
   return Transmit(message.to, std::move(payload));
 }
 
-void MessageSender::Observe(const RaftStatus& status, const Members& members, LogIndex last) {
+void MessageSender::Observe(const RaftStatus& status, const Members& members) {
   std::map<MemberId, LogIndex> matched;
   // A leadership transfer or a membership change may be waiting for any follower.
   if (batching_ && status.role == Role::kLeader && !status.transferee && !status.members_pending) {
@@ -33,7 +33,6 @@ void MessageSender::Observe(const RaftStatus& status, const Members& members, Lo
       if (voter != status.leader)
         matched[voter] = consensus_.GetProgress(voter).value_or(Progress()).matched;
     }
-    batches_.TimeCommits(last, status.commit, env_.clock.Now());
   }
   if (matched.empty() && batches_.idle()) return;
   batches_.Rank(matched);
@@ -73,7 +72,7 @@ void MessageSender::ScheduleNotices() {
 bool MessageSender::HoldsInBatch(MemberId to, const std::string& append) {
   if (!batches_.Hold(to, append)) return false;
   if (batch_timer_ == 0) {
-    batch_timer_ = env_.core.PostAt(env_.clock.Now() + batches_.Delay(), [this] {
+    batch_timer_ = env_.core.PostAt(env_.clock.Now() + AppendBatches::kDelay, [this] {
       batch_timer_ = 0;
       for (const MemberId member : batches_.Waiting()) SendBatch(member);
     });

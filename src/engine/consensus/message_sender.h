@@ -28,8 +28,8 @@ class MessageSender {
   bool Send(const Message& message);
   // Takes effect with the next Observe.
   void BatchAppends(bool enabled) { batching_ = enabled; }
-  // Called after Raft's state may have changed. `last` is the end of the log.
-  void Observe(const RaftStatus& status, const Members& members, LogIndex last);
+  // Called after Raft's state may have changed.
+  void Observe(const RaftStatus& status, const Members& members);
   void OnMembersChanged() { notices_.Prune(); }
 
  private:

@@ -296,7 +296,7 @@ void Replica::Observe() {
     retry_at_.clear();
     reads_.FailAll(NotLeader());
   }
-  sender_->Observe(now, members_, log_.Last());
+  sender_->Observe(now, members_);
   WatchHandover(env_.clock.Now());
   if (now.role != before.role || now.leader != before.leader || now.term != before.term)
     owner_.OnRole(now);
