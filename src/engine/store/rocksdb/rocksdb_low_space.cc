@@ -58,7 +58,9 @@ void LowSpaceCompactor::NoteFailures() {
 }
 
 bool LowSpaceCompactor::Update() {
-  background_.ResumeDeletions(db_);
+  const std::shared_ptr<const TableList> tables = catalog_.tables();
+  // A failed attempt can leave a manifest behind, so each waits for a change of the tables.
+  if (tables != resumed_for_ && background_.ResumeDeletions(db_)) resumed_for_ = tables;
   if (!enabled_) return false;
   NoteFailures();
   // A failed measurement leaves the previous one in effect.
@@ -68,7 +70,6 @@ bool LowSpaceCompactor::Update() {
   space_.reserve_bytes = reserve_bytes_;
   const bool failed = Now() < retry_at_;
   if (failed) space_.free_bytes = std::min(space_.free_bytes, space_.reserve_bytes);
-  const std::shared_ptr<const TableList> tables = catalog_.tables();
   halted_ = background_.compactions_with_damage() > 0;
   if (!halted_) merge_failed_ = false;
   const bool low =

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <set>
 #include <string>
 
@@ -63,6 +64,7 @@ class LowSpaceCompactor {
   CompactionSpace space_;
   bool active_;
   std::set<std::string> settled_;
+  std::shared_ptr<const TableList> resumed_for_;  // The tables at the last ResumeDeletions.
 
   // The free space that a disk reports can be wrong, as with some quotas. After a compaction has
   // run out of space, the disk counts as full until `retry_at_`. After a small one, none runs.

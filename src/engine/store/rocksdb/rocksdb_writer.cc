@@ -144,18 +144,20 @@ rocksdb::Status BackgroundState::AwaitLevel0(rocksdb::DB& db) {
   return stopped_ ? rocksdb::Status::ShutdownInProgress() : error_;
 }
 
-void BackgroundState::ResumeDeletions(rocksdb::DB& db) {
+bool BackgroundState::ResumeDeletions(rocksdb::DB& db) {
   const std::unique_lock no_export(export_mutex_, std::try_to_lock);
-  if (!no_export || !keeps_files_.exchange(false)) return;
+  if (!no_export) return false;
+  if (!keeps_files_.exchange(false)) return true;
   if (!WriteEmptyManifestUpdate(db).ok()) {
     keeps_files_ = true;
-    return;
+    return true;
   }
 #if ROCKSDB_MAJOR >= 9
   db.EnableFileDeletions().PermitUncheckedError();
 #else
   db.EnableFileDeletions(/*force=*/true).PermitUncheckedError();
 #endif
+  return true;
 }
 
 rocksdb::Status TableWriter::RemoveLeftovers(rocksdb::Env& env, const std::string& dir) {

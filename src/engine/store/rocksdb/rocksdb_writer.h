@@ -54,8 +54,9 @@ class BackgroundState final : public rocksdb::EventListener {
   rocksdb::Status AwaitLevel0(rocksdb::DB& db);
 
   // RocksDB keeps all obsolete files after a failed update of the manifest. This has it delete them
-  // again if a new update succeeds. It does nothing during an export, which needs its files.
-  void ResumeDeletions(rocksdb::DB& db);
+  // again if a new update succeeds. Returns false without trying during an export, which needs its
+  // files.
+  bool ResumeDeletions(rocksdb::DB& db);
   // The export lasts as long as the result.
   std::unique_lock<std::mutex> BeginExport() { return std::unique_lock(export_mutex_); }
 
