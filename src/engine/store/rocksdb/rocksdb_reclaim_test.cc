@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -95,6 +96,20 @@ class ReclaimTest : public RocksDbStoreTest {
     EXPECT_TRUE(BecomesTrue([&] { return static_cast<double>(TableBytes()) < share * kBytes; }))
         << TableBytes();
     EXPECT_TRUE(Dump(*store_) == model_);
+  }
+  // No compaction starts on a full disk, so `set_full` starts the fault during one.
+  void ExpectShrinksAfterAFailedCompaction(const std::function<void(bool)>& set_full) {
+    auto snapshot = store_->NewSnapshot();
+    Drop(100, 500);
+    const auto before = static_cast<double>(TableBytes());
+    harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
+    snapshot.reset();
+    ASSERT_TRUE(BecomesTrue([this] { return IsCompacting(); }));
+    set_full(true);
+    harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
+    ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
+    set_full(false);
+    ExpectShrinksTo(before / kBytes - 0.03);
   }
 
   Model model_;
@@ -224,33 +239,13 @@ TEST_F(ReclaimTest, ContinuesAfterARestart) {
 }
 
 TEST_F(ReclaimTest, ContinuesAfterTheDiskWasFull) {
-  auto snapshot = store_->NewSnapshot();
-  Drop(100, 500);
-  const auto before = static_cast<double>(TableBytes());
-  // No compaction starts on a full disk, so the disk fills up during one.
-  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
-  snapshot.reset();
-  ASSERT_TRUE(BecomesTrue([this] { return IsCompacting(); }));
-  harness_.fs().SetFull(true);
-  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
-  ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
-  harness_.fs().SetFull(false);
-  ExpectShrinksTo(before / kBytes - 0.03);
+  ExpectShrinksAfterAFailedCompaction([this](bool full) { harness_.fs().SetFull(full); });
 }
 
 // RocksDB stops deleting files after such a failure, and no checkpoint follows here.
 TEST_F(ReclaimTest, ContinuesAfterTheManifestFoundNoSpace) {
-  auto snapshot = store_->NewSnapshot();
-  Drop(100, 500);
-  const auto before = static_cast<double>(TableBytes());
-  harness_.fs().SetStuck(FaultyFs::Stuck::kCompactions);
-  snapshot.reset();
-  ASSERT_TRUE(BecomesTrue([this] { return IsCompacting(); }));
-  harness_.fs().FailSyncs("MANIFEST", 0);
-  harness_.fs().SetStuck(FaultyFs::Stuck::kNobody);
-  ASSERT_TRUE(BecomesTrue([this] { return store_->Health().reason() == Reason::kDiskFull; }));
-  harness_.fs().FailSyncs("", 0);
-  ExpectShrinksTo(before / kBytes - 0.03);
+  ExpectShrinksAfterAFailedCompaction(
+      [this](bool full) { harness_.fs().FailSyncs(full ? "MANIFEST" : "", 0); });
 }
 
 TEST_F(ReclaimTest, ThousandsOfRangesThatAreDeletedDuringACompaction) {
