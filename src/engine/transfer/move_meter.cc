@@ -79,7 +79,7 @@ std::optional<v1::MoveStatus> MoveMeter::Describe(SteadyTime now, const MovePace
     status.set_limit(v1::MoveStatus::TARGET);
     status.set_name(stalled.empty() ? unresponsive_ : stalled);
   } else if (limit != 0 && (rate >= kShareOfRateLimit * static_cast<double>(limit) ||
-                            (limit < kLowRateLimit && pace.bucket().NextAt(now) > now))) {
+                            (limit < kLowRateLimit && pace.bucket().due() > now))) {
     status.set_limit(v1::MoveStatus::RATE_LIMIT);
   } else if (slow_at_ > now - kCauseLasts) {
     status.set_limit(v1::MoveStatus::REPLICA);

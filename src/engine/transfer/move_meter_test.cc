@@ -108,7 +108,7 @@ TEST_F(MoveMeterTest, AnUnresponsiveTargetIsNamedUntilItRespondsOrTheAttemptsCea
 
 TEST_F(MoveMeterTest, ALowRateLimitIsTheCauseThroughoutALongWait) {
   SetLimit(1);
-  pace_.bucket().Spend(kMebibyte);
+  pace_.bucket().Spend(kMebibyte, now_);
   meter_.OnDelivered(kMebibyte, now_);
   now_ += std::chrono::hours(1);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::RATE_LIMIT);
@@ -117,7 +117,7 @@ TEST_F(MoveMeterTest, ALowRateLimitIsTheCauseThroughoutALongWait) {
 TEST_F(MoveMeterTest, ABriefWaitForAHighRateLimitIsNotTheCause) {
   SetLimit(200 * kMebibyte);
   Deliver(10 * kMebibyte, 10);
-  pace_.bucket().Spend(32 * kMebibyte);
+  pace_.bucket().Spend(32 * kMebibyte, now_);
   EXPECT_EQ(Shown().limit(), v1::MoveStatus::NOTHING);
 }
 

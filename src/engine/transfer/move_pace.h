@@ -9,6 +9,7 @@
 
 #include "common/ids.h"
 #include "common/time.h"
+#include "common/token_bucket.h"
 #include "engine/transfer/rate.h"
 #include "etalon/v1/log.pb.h"
 #include "etalon/v1/peer.pb.h"
@@ -44,8 +45,8 @@ class MovePace {
   // No records are copied before this time. Tables pause in each of their steps instead.
   SteadyTime probe_end() const { return rate_ > min_rate_ ? probe_end_ : SteadyTime::min(); }
   // It has the lower of rate() and limit().
-  ByteBudget& bucket() { return bucket_; }
-  const ByteBudget& bucket() const { return bucket_; }
+  TokenBucket& bucket() { return bucket_; }
+  const TokenBucket& bucket() const { return bucket_; }
 
  private:
   const std::uint64_t unit_;
@@ -59,7 +60,7 @@ class MovePace {
   std::uint64_t min_rate_ = 0;
   std::uint64_t rate_ = 0;
   std::uint64_t limit_ = 0;
-  ByteBudget bucket_;
+  TokenBucket bucket_;
 };
 
 }  // namespace etalon::transfer

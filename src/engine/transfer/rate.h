@@ -1,4 +1,4 @@
-// How fast data goes, and how fast it may go.
+// How fast data goes.
 #pragma once
 
 #include <algorithm>
@@ -12,27 +12,6 @@ namespace etalon::transfer {
 inline std::uint64_t LowerRate(std::uint64_t a, std::uint64_t b) {
   return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
 }
-
-// Token bucket in bytes. It may be overdrawn by one chunk, so a chunk of any size passes in the
-// end.
-class ByteBudget {
- public:
-  // 0: no limit. Holds at most a tenth of a second.
-  void SetRate(std::uint64_t bytes_per_second, SteadyTime now);
-  bool MaySend(SteadyTime now);
-  std::uint64_t rate() const { return rate_; }
-  void Spend(std::uint64_t bytes);
-  void Refund(std::uint64_t bytes);
-  // When MaySend becomes true, if nothing is spent meanwhile.
-  SteadyTime NextAt(SteadyTime now) const;
-
- private:
-  void Refill(SteadyTime now);
-
-  std::uint64_t rate_ = 0;
-  double tokens_ = 0;
-  SteadyTime at_;
-};
 
 // Bytes per second that a stream gets through. What was acknowledged between the sending of a piece
 // and its own acknowledgement, over that time: so a burst of acknowledgements is not taken for

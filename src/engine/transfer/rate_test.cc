@@ -6,37 +6,8 @@ namespace etalon::transfer {
 namespace {
 
 using std::chrono::milliseconds;
-using std::chrono::seconds;
 
 constexpr SteadyTime At(int millis) { return SteadyTime(milliseconds(millis)); }
-
-TEST(ByteBudget, NoLimitNeverWaits) {
-  ByteBudget budget;
-  budget.Spend(1 << 30);
-  EXPECT_TRUE(budget.MaySend(At(0)));
-  EXPECT_EQ(budget.NextAt(At(5)), At(5));
-}
-
-TEST(ByteBudget, AChunkOfAnySizePassesAndIsPaidForLater) {
-  ByteBudget budget;
-  budget.SetRate(1000, At(0));
-  EXPECT_TRUE(budget.MaySend(At(0)));
-  budget.Spend(5000);
-  EXPECT_FALSE(budget.MaySend(At(1)));
-  EXPECT_GT(budget.NextAt(At(1)), At(4900));
-  EXPECT_FALSE(budget.MaySend(At(4900)));
-  EXPECT_TRUE(budget.MaySend(budget.NextAt(At(4900)))) << "the timer it asked for is enough";
-}
-
-TEST(ByteBudget, IdleTimeIsSavedForATenthOfASecondOnly) {
-  ByteBudget budget;
-  budget.SetRate(1000, At(0));
-  EXPECT_TRUE(budget.MaySend(At(60'000)));
-  budget.Spend(100);
-  EXPECT_TRUE(budget.MaySend(At(60'000)));
-  budget.Spend(1);
-  EXPECT_FALSE(budget.MaySend(At(60'000)));
-}
 
 TEST(RateMeter, ABurstOfAcknowledgementsIsNotTakenForSpeed) {
   RateMeter meter(1e6);

@@ -74,7 +74,7 @@ Duration Stream::ResendAllowance() const {
 }
 
 // Under a rate limit a read takes about a tenth of a second's worth, which keeps the rate even.
-ReadLimits Stream::Limits(const ByteBudget& budget) const {
+ReadLimits Stream::Limits(const TokenBucket& budget) const {
   const std::uint64_t chunk = window_.chunk();
   const std::uint64_t most = kChunksPerRead * chunk;
   return {chunk, budget.rate() == 0 ? most : std::clamp(budget.rate() / 10, chunk, most)};
@@ -140,16 +140,16 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
   while (HasNextChunk()) Cut();
 
   Work work;
-  ByteBudget& budget = pace.bucket();
+  TokenBucket& budget = pace.bucket();
   pump_at_ = SteadyTime::max();
   // One step at a time, so that calls need not wait for more, except while they wait anyway.
   for (bool more = !finished_; more;) {
-    budget.Spend(copier_.TakeCopiedBytes());
+    budget.Spend(copier_.TakeCopiedBytes(), now);
     if (!copier_.copying()) budget.Refund(std::exchange(prepaid_, 0));
     const TableOutbox::Grant grant = AskForTable(pace, now);
-    lacked_slot_ |= grant.wait && !copier_.reading() && budget.MaySend(now);
+    lacked_slot_ |= grant.wait && !copier_.reading() && budget.due() <= now;
     const bool probing = grant.table_bytes == 0 && now < pace.probe_end();
-    const bool may_copy = finishing_ || (!grant.wait && !probing && budget.MaySend(now));
+    const bool may_copy = finishing_ || (!grant.wait && !probing && budget.due() <= now);
     const bool yields = !may_copy && !grant.wait && pace.yields() && !copier_.copied();
     if (yields) moves_.OnYield(now);
     // Small rounds would use the time that pacing frees, but throttled writers wait for them.
@@ -172,7 +172,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
     if (work.read && copier_.copying()) {
       // Otherwise every stream would start a read on the same allowance.
       prepaid_ = step.table ? grant.table_bytes : Limits(budget).total_bytes;
-      budget.Spend(prepaid_);
+      budget.Spend(prepaid_, now);
     }
     const bool on_loop = step.progressed && !work.read;
     more = on_loop && finishing_;
@@ -181,7 +181,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
     } else if (grant.wait) {
       pump_at_ = now + kTableSlotPoll;
     } else if (!may_copy && !copier_.copied()) {
-      pump_at_ = probing ? pace.probe_end() : budget.NextAt(now);
+      pump_at_ = probing ? pace.probe_end() : budget.due();
     }
   }
   while (HasNextChunk()) Cut();

@@ -89,7 +89,7 @@ class Stream {
   void Describe(SteadyTime now, std::uint64_t set_bytes, v1::TransferInfo* info) const;
 
  private:
-  ReadLimits Limits(const ByteBudget& budget) const;
+  ReadLimits Limits(const TokenBucket& budget) const;
   TableOutbox::Grant AskForTable(const MovePace& pace, SteadyTime now);
   std::uint64_t RateOfNextTable(const MovePace& pace);
   Duration ResendAllowance() const;
