@@ -43,7 +43,7 @@ etalon_library(
           node/base/call_host.h node/base/diverged_marker.h node/base/options.h node/base/proposals.h node/base/replica_files.h
           node/base/replica_context.h node/base/replica_parts.h node/base/node_resources.h
           node/base/call_timer.h node/base/downloader.h node/base/request_budget.h node/base/stats.h
-          node/base/background_budget.h node/pace/budget_controller.h node/pace/budget_driver.h node/base/step_pacer.h
+          node/base/background_budget.h node/pace/budget_controller.h node/pace/budget_driver.h
           node/scrubber.h node/base/scrub_record.h
           node/membership/bootstrap.h node/membership/forced_recovery.h node/membership/freshness.h node/base/identity.h
           node/membership/member_link.h node/membership/member_names.h node/membership/peer_liveness.h node/membership/peers.h
@@ -74,7 +74,7 @@ etalon_library(
         node/membership/bootstrap_test.cc node/membership/forced_recovery_test.cc node/membership/freshness_test.cc
         node/base/identity_test.cc node/membership/peer_liveness_test.cc node/membership/peers_test.cc
         node/journal/journal_trimmer_test.cc
-        node/scrubber_test.cc node/base/background_budget_test.cc node/pace/budget_controller_test.cc node/base/step_pacer_test.cc
+        node/scrubber_test.cc node/base/background_budget_test.cc node/pace/budget_controller_test.cc
         node/reads/checksums_test.cc node/reads/cold_reads_test.cc node/reads/prefetcher_test.cc node/reads/scan_pages_test.cc
         node/reads/scans_test.cc node/reads/expiry_waits_test.cc node/reads/page_read_test.cc node/reads/scan_expiry_test.cc
         node/functions/function_operations_test.cc

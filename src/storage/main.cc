@@ -31,7 +31,6 @@
 #include "rpc/transport.h"
 #include "storage/budget.h"
 #include "storage/node/base/replica_files.h"
-#include "storage/node/base/step_pacer.h"
 #include "storage/node/isolation.h"
 #include "storage/node/node.h"
 #include "storage/node/offline/offline_replica.h"
@@ -139,11 +138,10 @@ void PaceThreads(const std::shared_ptr<storage::BackgroundBudget>& budget, Flags
   flags->rocksdb.pause_compaction = [=](std::uint64_t bytes) {
     sleep_until(budget->DrawForCompaction(bytes));
   };
-  flags->node.transfers.tables.pause = [=, pacer = storage::StepPacer()](
-                                           std::uint64_t bytes, std::uint64_t rate) mutable {
-    const SteadyTime now = PosixClock().Now();
-    pacer.OnStep(bytes, rate, now);
-    sleep_until(budget->AfterProbe(std::max(pacer.due(), now)));
+  flags->node.transfers.tables.pause = [=, due = SteadyTime()](std::uint64_t bytes,
+                                                               std::uint64_t rate) mutable {
+    due = budget->NextStep(due, bytes, rate);
+    sleep_until(due);
   };
 }
 

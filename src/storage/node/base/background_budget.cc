@@ -8,17 +8,13 @@ namespace {
 // Work counts against other work for at most this long.
 constexpr Duration kBudgetMemory = std::chrono::seconds(1);
 constexpr Duration kCompactionsAfterMove = std::chrono::minutes(10);
-// Unused time is made up for this long, so that the work itself does not add to the waits.
-constexpr Duration kBudgetCredit = std::chrono::milliseconds(50);
+
+// The bound keeps absurd figures from a peer from stopping any work.
+Duration PauseFor(std::uint64_t bytes, std::uint64_t rate) {
+  return TimeAtRate(static_cast<double>(std::min(bytes, rate)), rate);
+}
 
 }  // namespace
-
-Duration TimeAtRate(std::uint64_t bytes, std::uint64_t rate) {
-  if (rate == 0) return Duration::zero();
-  using Seconds = std::chrono::duration<double>;
-  const Seconds time(static_cast<double>(bytes) / static_cast<double>(rate));
-  return std::chrono::duration_cast<Duration>(std::min<Seconds>(time, kBudgetMemory));
-}
 
 void BackgroundBudget::SetRate(std::uint64_t rate) {
   const std::scoped_lock lock(mutex_);
@@ -41,10 +37,9 @@ std::uint64_t BackgroundBudget::spent_bytes() const {
 
 void BackgroundBudget::Book(std::uint64_t bytes, SteadyTime now) {
   spent_bytes_ += bytes;
-  const std::uint64_t rate = RateAt(now);
-  if (rate == 0) return;
-  paid_at_ = std::max(paid_at_, now - kBudgetCredit) + TimeAtRate(bytes, rate);
-  paid_at_ = std::min(paid_at_, now + kBudgetMemory);
+  bucket_.SetRate(RateAt(now), now);
+  bucket_.Spend(bytes, now);
+  bucket_.ForgiveAfter(now + kBudgetMemory);
 }
 
 void BackgroundBudget::Spend(std::uint64_t bytes) {
@@ -64,7 +59,7 @@ SteadyTime BackgroundBudget::Draw(std::uint64_t bytes) {
   const SteadyTime now = clock_.Now();
   Book(bytes, now);
   if (rate_ == 0) return now;
-  return SkipProbe(std::clamp(paid_at_, now, now + TimeAtRate(bytes, least_rate_)));
+  return SkipProbe(std::clamp(bucket_.due(), now, now + PauseFor(bytes, least_rate_)));
 }
 
 SteadyTime BackgroundBudget::DrawForCompaction(std::uint64_t bytes) {
@@ -73,7 +68,16 @@ SteadyTime BackgroundBudget::DrawForCompaction(std::uint64_t bytes) {
   if (moved_at < now - kCompactionsAfterMove) return now;
   const SteadyTime due = Draw(bytes);
   if (moved_at < now - kBudgetMemory || rate() == 0) return due;
-  return AfterProbe(now + TimeAtRate(bytes, least_rate_));
+  return AfterProbe(now + PauseFor(bytes, least_rate_));
+}
+
+// A late step is made up for by at most half an interval, so a stall causes no burst.
+SteadyTime BackgroundBudget::NextStep(SteadyTime due, std::uint64_t bytes,
+                                      std::uint64_t rate) const {
+  const SteadyTime now = clock_.Now();
+  if (rate == 0) return now;
+  const auto interval = std::chrono::duration_cast<Duration>(PauseFor(bytes, rate) / kHeadroom);
+  return AfterProbe(std::max(due, now - interval / 2) + interval);
 }
 
 void BackgroundBudget::AlignProbes(UnixTime wall) {

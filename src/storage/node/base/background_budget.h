@@ -8,12 +8,10 @@
 #include <mutex>
 
 #include "common/time.h"
+#include "common/token_bucket.h"
 #include "env/clock.h"
 
 namespace etalon::storage {
-
-// Returns at most a second, so that absurd figures from a peer cannot stop any work.
-Duration TimeAtRate(std::uint64_t bytes, std::uint64_t rate);
 
 // Threads: any. A rate of 0 means unlimited.
 class BackgroundBudget {
@@ -21,6 +19,9 @@ class BackgroundBudget {
   // Slowed work pauses at the start of each period, so that calls can be measured without it.
   static constexpr Duration kProbePeriod = std::chrono::seconds(8);
   static constexpr Duration kProbeLength = std::chrono::milliseconds(300);
+  // The steps of a table run this much faster than its move, which leaves time for probes and
+  // syncs.
+  static constexpr double kHeadroom = 1.3;
 
   // `clock` must outlive the instance. No work is slowed below `least_rate`.
   BackgroundBudget(const Clock& clock, std::uint64_t least_rate)
@@ -41,6 +42,9 @@ class BackgroundBudget {
   // During the move it gets only the least rate of a limited budget, because it would slow the move
   // down, and rewrite records that are about to leave.
   SteadyTime DrawForCompaction(std::uint64_t bytes);
+  // Spreads the build or the pull of a table whose move has this `rate`. Takes the time at which a
+  // step of `bytes` was due, and returns that of the next. It books nothing.
+  SteadyTime NextStep(SteadyTime due, std::uint64_t bytes, std::uint64_t rate) const;
   // Called at least once a second while buckets arrive or leave.
   void OnMoving() { moved_at_ = clock_.Now(); }
 
@@ -62,7 +66,7 @@ class BackgroundBudget {
   mutable std::mutex mutex_;  // Guards everything below.
   std::uint64_t rate_ = 0;
   std::uint64_t spent_bytes_ = 0;
-  SteadyTime paid_at_;  // The rate covers the work so far at this time.
+  TokenBucket bucket_;
   SteadyTime repairs_until_ = SteadyTime::min();
   SteadyTime probe_at_;  // The start of one probe.
   SteadyTime align_at_ = SteadyTime::min();

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <functional>
 
+#include "common/random.h"
+
 namespace etalon::storage {
 namespace {
 
@@ -83,6 +85,57 @@ TEST_F(BackgroundBudgetTest, ProbesStartAtMultiplesOfTheWallClock) {
 TEST_F(BackgroundBudgetTest, AWallClockThatStandsStillDoesNotStopTheWork) {
   budget_.SetRate(10'000);
   EXPECT_GT(RateOf(&BackgroundBudget::Draw, [this] { budget_.AlignProbes(UnixTime()); }), 9000);
+}
+
+class TableStepsTest : public BackgroundBudgetTest {
+ protected:
+  // With the headroom, a step is due every 10 ms.
+  static constexpr std::uint64_t kBytes = 1300;
+  static constexpr std::uint64_t kRate = 100'000;
+
+  // The next probe is over 7 s away.
+  TableStepsTest() {
+    now_ = budget_.AfterProbe(now_);
+    for (int i = 0; i < 50; ++i) Step(std::chrono::milliseconds(1));
+  }
+
+  // Returns the milliseconds from the start of this step to that of the next.
+  double Step(Duration took, std::uint64_t rate = kRate) {
+    const SteadyTime began = now_;
+    due_ = budget_.NextStep(due_, kBytes, rate);
+    now_ = std::max(now_ + took, due_);
+    return std::chrono::duration<double, std::milli>(now_ - began).count();
+  }
+
+ private:
+  SteadyTime due_;
+};
+
+TEST_F(TableStepsTest, EvenStepsHaveEvenIntervals) {
+  EXPECT_NEAR(Step(std::chrono::milliseconds(1)), 10, 0.01);
+}
+
+TEST_F(TableStepsTest, UnevenStepsKeepTheAverageRateBetweenProbes) {
+  Random random(1);
+  double millis = 0;
+  for (int i = 0; i < 2000; ++i) {
+    millis += Step(random.Between(std::chrono::microseconds(100), std::chrono::milliseconds(3)));
+  }
+  EXPECT_NEAR(millis, 20'000 + 2 * 300, 30);
+}
+
+TEST_F(TableStepsTest, AStallCausesNoBurstAfterIt) {
+  Step(std::chrono::seconds(5));
+  EXPECT_GT(Step(std::chrono::milliseconds(1)), 3);
+  EXPECT_GT(Step(std::chrono::milliseconds(1)), 8);
+}
+
+TEST_F(TableStepsTest, StepsWithoutARateNeverWait) {
+  EXPECT_EQ(Step(std::chrono::milliseconds(3), /*rate=*/0), 3);
+}
+
+TEST_F(TableStepsTest, AnAbsurdRateDoesNotStopATable) {
+  EXPECT_LT(Step(std::chrono::milliseconds(1), /*rate=*/1), 1000);
 }
 
 }  // namespace

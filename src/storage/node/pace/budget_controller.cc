@@ -7,7 +7,6 @@
 
 #include "engine/transfer/move_pace.h"
 #include "storage/node/base/background_budget.h"
-#include "storage/node/base/step_pacer.h"
 
 namespace etalon::storage {
 namespace {
@@ -109,7 +108,7 @@ void BudgetController::OnSample(const Sample& sample) {
   } else {
     // The work follows a cut with a delay, during which its harm must not cut the budget again.
     // Queues grow faster than their load, so the harm is assumed to fall with the square.
-    const double share = std::min(StepPacer::kHeadroom * rate_ / work, 1.0);
+    const double share = std::min(BackgroundBudget::kHeadroom * rate_ / work, 1.0);
     const double delay = recent_.MeanLatency() - usual;
     const double harm = std::clamp(delay / AllowedDelay() * share * share, 0.0, kGreatestHarm);
     // The calls say nothing about a part of the budget that is not used. Cutting it would not help
@@ -121,7 +120,8 @@ void BudgetController::OnSample(const Sample& sample) {
     // A new shard has no baseline until its first probe, and must not count all latency as harm.
     // Its budget becomes limited, so that there is a probe, but does not slow the work.
     if (baseline_.calls == 0) {
-      rate_ = std::max(rate_, std::min(StepPacer::kHeadroom * work, kUnlimitedBudget * unit_));
+      rate_ =
+          std::max(rate_, std::min(BackgroundBudget::kHeadroom * work, kUnlimitedBudget * unit_));
     }
   }
   rate_ = std::clamp(rate_, kLowestBudget * unit_, kHighestBudget * unit_);

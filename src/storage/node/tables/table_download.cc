@@ -1,6 +1,5 @@
 #include "storage/node/tables/table_download.h"
 
-#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -55,16 +54,14 @@ TableDownload::TableDownload(const TableContext& context, const v1::TableFile& t
 
 void TableDownload::RequestMore() {
   timer_.CancelAll();
-  const SteadyTime now = context_.Now();
-  while (rate_ == 0 || context_.budget.AfterProbe(std::max(pacer_.due(), now)) == now) {
+  while (rate_ == 0 || due_ <= context_.Now()) {
     if (!downloader_.RequestOne(kTablePartsInFlight, kTablePartsInFlight)) return;
   }
-  context_.env.core.PostAt(context_.budget.AfterProbe(std::max(pacer_.due(), now)),
-                           timer_.Bind([this] { RequestMore(); }));
+  context_.env.core.PostAt(due_, timer_.Bind([this] { RequestMore(); }));
 }
 
 void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
-  pacer_.OnStep(RecordBytesOfPart(table_, size), rate_, context_.Now());
+  due_ = context_.budget.NextStep(due_, RecordBytesOfPart(table_, size), rate_);
   v1::TableMessage message;
   message.mutable_read()->set_offset(offset);
   message.mutable_read()->set_size(size);

@@ -6,7 +6,6 @@
 
 #include "env/task_scope.h"
 #include "storage/node/base/downloader.h"
-#include "storage/node/base/step_pacer.h"
 #include "storage/node/tables/table_context.h"
 
 namespace etalon::storage {
@@ -41,9 +40,9 @@ class TableDownload {
   const NodeName from_;
 
   std::uint64_t rate_;
-  StepPacer pacer_;
+  SteadyTime due_ = context_.budget.NextStep({}, 0, rate_);  // Of the next request.
   Downloader downloader_;
-  TaskScope timer_;  // For the next request.
+  TaskScope timer_;
 };
 
 }  // namespace etalon::storage
