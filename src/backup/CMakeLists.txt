@@ -7,7 +7,7 @@ etalon_library(
   SOURCES repository/catalog.cc repository/claims.cc format/coverage.cc format/data_files.cc format/manifest.cc
           repository/retention.cc restore/space_map.cc repository/verify.cc create/backup_writer.cc create/bucket_copier.cc
           create/collector.cc create/create.cc restore/restore.cc retrier.cc shard_finder.cc restore/shard_loader.cc
-          create/call_counter.cc create/duty_cycle.cc create/pacer.cc repository/file_lists.cc format/index.cc
+          create/pacer.cc repository/file_lists.cc format/index.cc
           repository/stored_files.cc temp_table.cc comparison_gate.cc export/export.cc format/gaps.cc export/route_cache.cc
           create/shard_survey.cc export/backup_reader.cc format/compatibility.cc repository/damage.cc create/file_uploader.cc
           repository/holds.cc create/packing.cc format/places.cc restore/restore_plan.cc repository/states.cc repository/tags.cc
@@ -19,7 +19,7 @@ etalon_library(
   HEADERS repository/catalog.h repository/claims.h format/coverage.h format/data_files.h format/layout.h format/manifest.h
           object_store.h repository/retention.h restore/space_map.h repository/verify.h create/backup_writer.h
           create/bucket_copier.h create/collector.h create/create.h restore/restore.h retrier.h runtime.h shard_finder.h
-          restore/shard_loader.h storages.h create/call_counter.h create/duty_cycle.h create/pacer.h byte_stream.h
+          restore/shard_loader.h storages.h create/pacer.h byte_stream.h
           repository/file_lists.h format/index.h repository/stored_files.h temp_table.h comparison_gate.h export/export.h
           format/gaps.h export/route_cache.h routers.h create/shard_survey.h export/backup_reader.h format/compatibility.h
           repository/damage.h create/file_uploader.h repository/holds.h create/packing.h format/places.h restore/restore_plan.h

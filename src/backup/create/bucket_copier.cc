@@ -126,10 +126,9 @@ void BucketCopier::Account(const v1::ReadBucketResponse& page) {
   totals_.latest_expiry_micros =
       std::max(totals_.latest_expiry_micros, page.latest_expiry_micros());
   bucket::MergeFence(page.fence(), &totals_.fence);
-  const Progress progress{fraction_, totals_.records, totals_.bytes};
-  runtime_.OnProgress(progress);
+  runtime_.OnProgress({fraction_, totals_.records, totals_.bytes});
   lock.unlock();
-  pacer_.Wait(page.payload().size(), progress.fraction);
+  pacer_.Wait(page.payload().size());
 }
 
 Status BucketCopier::fatal() const {

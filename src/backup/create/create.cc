@@ -6,7 +6,6 @@
 
 #include "backup/create/backup_writer.h"
 #include "backup/create/bucket_copier.h"
-#include "backup/create/call_counter.h"
 #include "backup/create/collector.h"
 #include "backup/create/pacer.h"
 #include "backup/journal/journal_reader.h"
@@ -94,8 +93,7 @@ Result<Manifest> FillBackup(Storages& storages, ShardFinder& finder, BackupWrite
                             Manifest manifest) {
   ETALON_RETURN_IF_ERROR(writer.Begin(/*reuse=*/!options.full, options.checks));
   ETALON_ASSIGN_OR_RETURN(const auto changes_from, CutForBase(storages, finder, runtime, options));
-  CallCounter calls(finder, runtime);
-  Pacer pacer(runtime, options, [&calls] { return calls.Take(); });
+  Pacer pacer(runtime, options);
   BucketCopier copier(storages, writer, pacer, runtime, options, deadline);
   Collector collector(storages, finder, copier, runtime, options);
   ETALON_ASSIGN_OR_RETURN(const Index index, collector.Run(deadline));

@@ -9,7 +9,6 @@
 #include <set>
 #include <string>
 
-#include "backup/create/call_counter.h"
 #include "backup/create/create.h"
 #include "backup/repository/retention.h"
 #include "backup/restore/restore.h"
@@ -90,30 +89,6 @@ TEST(Backup, KeepsItsRateLimitAndItsDeadline) {
   ExpectOnlyLeftovers(w);
   const backup::Manifest manifest = w.Create({.bytes_per_second = 1 << 20}).value();
   EXPECT_NEAR(static_cast<double>(manifest.finished_millis - manifest.started_millis), 3000, 300);
-}
-
-TEST(Backup, CountsTheCallsOfClientsAcrossFailures) {
-  BackupWorld w;
-  backup::ShardFinder finder(w.program);
-  ASSERT_TRUE(finder.AskSeeds().ok());
-  backup::CallCounter calls(finder, w.program);
-  EXPECT_EQ(calls.Take(), std::nullopt);
-  for (const std::uint32_t bucket : {0U, 4U, 8U}) w.Put(bucket, "k", "v");
-  EXPECT_EQ(calls.Take(), 3U);
-  EXPECT_EQ(calls.Take(), 0U);
-
-  w.cluster.Crash(w.cluster.LeaderOf(0).value());
-  w.world.RunFor(seconds(10));
-  EXPECT_EQ(calls.Take(), std::nullopt);
-  for (const NodeName& name : w.cluster.StoragesOf(1)) w.cluster.Crash(name);
-  EXPECT_EQ(calls.Take(), std::nullopt);
-  w.program.SetHook([&w](const NodeName& replica, const v1::AdminRequest&) {
-    EXPECT_NE(w.cluster.ShardOf(replica), 1) << "a shard without a leader is asked again at once";
-    return OkStatus();
-  });
-  EXPECT_EQ(calls.Take(), std::nullopt);
-  w.Put(0, "k", "v");
-  EXPECT_EQ(calls.Take(), 1U);
 }
 
 TEST(Backup, FailsAndNamesTheShardThatStaysDown) {

@@ -96,7 +96,10 @@ void BucketReads::OnPage(std::uint64_t id, bool yields, Result<v1::ReadBucketRes
     read.idle_since = clock_.Now();
     read.expiry = core_.PostAt(*read.idle_since + kLease, [this, id] { End(id); });
   }
-  const SteadyTime due = budget_.Draw(page.ok() ? page->payload().size() : 0);
+  // The budget allows calls less delay as it grows. A backup recurs and is less urgent than a move,
+  // so its bytes count several times.
+  constexpr std::uint64_t kWeight = 3;
+  const SteadyTime due = budget_.Draw(page.ok() ? kWeight * page->payload().size() : 0);
   if (!yields || due <= clock_.Now()) return done(std::move(page));
   core_.PostAt(
       due, [page = std::move(page), done = std::move(done)]() mutable { done(std::move(page)); });
