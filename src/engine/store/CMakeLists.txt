@@ -12,7 +12,7 @@ etalon_library(
           delta/pending_changes.h compaction/pending_garbage.h persistent_map.h compaction/reclaim_delay.h store.h store_set.h
           compaction/table_list.h memory/memory_table_format.h table_format.h compaction/table_summary.h table_waiters.h
           tree_remover.h write_pressure.h delta/delta_iterator.h expiring_value.h compaction/key_sampler.h delta/range_set.h
-          delta/record_ranges.h delta/shortcuts.h walk.h compaction/compaction_pace.h compaction/small_compactions.h
+          delta/record_ranges.h delta/shortcuts.h walk.h compaction/small_compactions.h
   DEPS common env
   TESTS delta/delta_test.cc keys_test.cc memory/memory_store_test.cc persistent_map_test.cc compaction/reclaim_delay_test.cc
         delta/shortcuts_test.cc compaction/table_list_test.cc compaction/small_compactions_test.cc tree_remover_test.cc write_pressure_test.cc ${store_contract_tests}

@@ -1,11 +1,12 @@
+#include "engine/store/rocksdb/rocksdb_pacer.h"
+
 #include <gtest/gtest.h>
-#include <rocksdb/env.h>
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <string>
 
-#include "engine/store/compaction/compaction_pace.h"
 #include "engine/store/testing/rocksdb_harness.h"
 #include "engine/store/testing/table_owner.h"
 #include "env/posix/testing/becomes_true.h"
@@ -13,65 +14,82 @@
 namespace etalon::store {
 namespace {
 
-// Returns the decision for a lightly loaded store, after `change`.
-bool Yields(void (*change)(StoreLoad&)) {
-  StoreLoad load{.written_bytes_per_second = 90,
-                 .backlog = {.write_buffer_bytes = 1000, .level0_files = 12, .table_bytes = 9000},
-                 .free_bytes = 9000};
-  change(load);
-  return CompactionsYield(load);
-}
+class CompactionPacerTest : public ::testing::Test {
+ protected:
+  ~CompactionPacerTest() override { Resume(); }
 
-TEST(CompactionPace, OnlyAStoreThatIsFarFromABacklogYields) {
-  EXPECT_TRUE(Yields([](StoreLoad&) {}));
-  EXPECT_FALSE(Yields([](StoreLoad& l) { l.written_bytes_per_second = 110; }));
-  EXPECT_FALSE(Yields([](StoreLoad& l) { l.backlog.level0_files = 13; }));
-  EXPECT_FALSE(Yields([](StoreLoad& l) { l.backlog.debt_bytes = 200'000; }));
-  EXPECT_FALSE(Yields([](StoreLoad& l) { l.free_bytes = 8999; }));
-}
+  void Open(bool auto_compactions) {
+    RocksDbOptions options = harness_.SmallOptions();
+    options.auto_compactions = auto_compactions;
+    options.compaction_threads = 1;
+    options.write_buffer_bytes = 64U << 20U;
+    options.pause_compaction = [this](std::uint64_t bytes) {
+      paused_bytes_ += bytes;
+      resumed_.wait(false);
+    };
+    harness_.UseFactory(NewRocksDbFactory(harness_.executor(), options));
+    owner_.emplace(harness_);
+  }
+  // The twelfth table in level 0 starts a compaction. Each table that this adds has one slice.
+  void FillLevel0(int files) {
+    while (Level0Files() < files) {
+      owner().Put(kIndexKey, EncodeIndex(++index_));
+      owner().Put(TableOwner::Key('b', index_), std::string(kCompactionSliceBytes, 'v'));
+      ASSERT_TRUE(owner().Checkpoint().ok());
+    }
+  }
+  // Returns the slices after which a compaction paused, once it has ended.
+  std::uint64_t CountPauses() {
+    Resume();
+    EXPECT_TRUE(BecomesTrue([this] { return Level0Files() < 12; }));
+    owner().ExpectModel();
+    return paused_bytes_ / kCompactionSliceBytes;
+  }
+  // Holds the compaction in its first pause until CountPauses.
+  void StartCompaction() {
+    Open(/*auto_compactions=*/true);
+    FillLevel0(12);
+    ASSERT_TRUE(BecomesTrue([this] { return paused_bytes_ > 0; }));
+  }
+  void Resume() {
+    resumed_ = true;
+    resumed_.notify_all();
+  }
+  TableOwner& owner() { return owner_.value(); }
+  RocksDbHarness& harness() { return harness_; }
 
-struct SettableClockEnv final : rocksdb::EnvWrapper {
-  using EnvWrapper::EnvWrapper;
-  std::uint64_t NowNanos() override { return seconds * 1'000'000'000; }
+ private:
+  double Level0Files() { return owner().store().Gauges().at("level0_files"); }
 
-  std::atomic<std::uint64_t> seconds = 0;
+  std::atomic<std::uint64_t> paused_bytes_ = 0;
+  std::atomic<bool> resumed_ = false;
+  int index_ = 0;
+  RocksDbHarness harness_{1};
+  std::optional<TableOwner> owner_;
 };
 
-std::uint64_t PausedBytesOfACompaction(bool then_purge) {
-  std::atomic<std::uint64_t> paused_bytes = 0;
-  RocksDbHarness harness(1);
-  RocksDbOptions options = harness.SmallOptions();
-  SettableClockEnv env(options.env);
-  options.env = &env;
-  options.auto_compactions = !then_purge;  // Their pauses would be counted too.
-  options.write_buffer_bytes = 64U << 20U;
-  options.pause_compaction = [&paused_bytes](std::uint64_t bytes) { paused_bytes += bytes; };
-  harness.UseFactory(NewRocksDbFactory(harness.executor(), options));
-  TableOwner owner(harness);
-  env.seconds = 5;
-  // The twelfth table in level 0 starts a compaction.
-  for (int i = 1; i <= 12; ++i) {
-    owner.Put(kIndexKey, EncodeIndex(i));
-    owner.Put(TableOwner::Key('b', i), std::string(kCompactionSliceBytes, 'v'));
-    EXPECT_TRUE(owner.Checkpoint().ok());
-  }
-  if (then_purge) {
-    bool purged = false;
-    owner.store().Purge("", "", [&purged](const Status& status) { purged = status.ok(); });
-    EXPECT_TRUE(owner.Checkpoint().ok());
-    harness.RunUntil([&purged] { return purged; });
-  }
-  EXPECT_TRUE(BecomesTrue([&] { return owner.store().Gauges().at("level0_files") < 12; }));
-  owner.ExpectModel();
-  return paused_bytes;
+TEST_F(CompactionPacerTest, ACompactionPausesAfterEachSlice) {
+  StartCompaction();
+  FillLevel0(13);
+  EXPECT_GE(CountPauses(), 11U);
 }
 
-TEST(CompactionPacer, ACompactionPausesAfterEachSlice) {
-  EXPECT_GE(PausedBytesOfACompaction(/*then_purge=*/false), 11 * kCompactionSliceBytes);
+TEST_F(CompactionPacerTest, ACompactionHurriesBeforeWritesAreSlowed) {
+  StartCompaction();
+  FillLevel0(14);
+  EXPECT_EQ(owner().store().Pressure(), 0);
+  EXPECT_EQ(CountPauses(), 1U);
 }
 
-TEST(CompactionPacer, APurgeDoesNotPause) {
-  EXPECT_EQ(PausedBytesOfACompaction(/*then_purge=*/true), 0U);
+TEST_F(CompactionPacerTest, APurgeDoesNotPause) {
+  Open(/*auto_compactions=*/false);
+  Resume();
+  FillLevel0(12);
+  bool purged = false;
+  owner().store().Purge("", "", [&purged](const Status& status) { purged = status.ok(); });
+  EXPECT_TRUE(owner().Checkpoint().ok());
+  harness().RunUntil([&purged] { return purged; });
+  EXPECT_EQ(CountPauses(), 0U);
 }
 
 }  // namespace

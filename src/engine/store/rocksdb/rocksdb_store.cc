@@ -100,7 +100,6 @@ struct Monitors {
   std::shared_ptr<const CacheCounters> lookups;
   std::shared_ptr<const rocksdb::Cache> cache;
   std::shared_ptr<Frontiers> frontiers = std::make_shared<Frontiers>();
-  std::shared_ptr<CompactionPacer> pacer = nullptr;
 };
 
 // A small compaction may need all the space. While those run, only CopyBackfill makes copies,
@@ -109,6 +108,18 @@ std::function<bool()> MayCopyMetadata(const RocksDbOptions& options, const Datab
                                       const Monitors& monitors) {
   return [enabled = options.copy_table_metadata, &database, state = monitors.background] {
     return enabled && !state->low_space() && database.HasSpareSpace();
+  };
+}
+
+// Writes continue during a compaction, so it must hurry a few checkpoints before they are slowed.
+CompactionPause PauseUnlessUrgent(const RocksDbOptions& options, const Monitors& monitors) {
+  constexpr std::uint64_t kLeadFiles = 7;
+  return [options, catalog = monitors.catalog, state = monitors.background](std::uint64_t bytes) {
+    const double pressure = WritePressure({.write_buffer_bytes = options.write_buffer_bytes,
+                                           .level0_files = catalog->level0_files() + kLeadFiles,
+                                           .debt_bytes = catalog->debt_bytes(),
+                                           .table_bytes = catalog->table_bytes()});
+    if (pressure <= 0 && !state->low_space() && !state->stopped()) options.pause_compaction(bytes);
   };
 }
 
@@ -152,7 +163,6 @@ class RocksDbStore final : public Store {
     }
     for (const TableRef& table : batch.tables()) AddTable(table);
     reclaimer_->OnWritten(moves_buckets ? IdleCompactor::kBusyBytes : batch.bytes());
-    monitors_.pacer->OnWrite(batch.bytes());
     changes_.Apply(batch);
     batch.clear();
     if (failed.ok() && !writing_) CheckpointIfDue();
@@ -441,10 +451,9 @@ class RocksDbFactory final : public StoreFactory {
     rocks.listeners.push_back(
         NewMetadataCopier(BaseEnv(options_), MayCopyMetadata(options_, *database, monitors)));
     rocks.sst_partitioner_factory = monitors.frontiers;
-    monitors.pacer =
-        std::make_shared<CompactionPacer>(BaseEnv(options_), database->dir, monitors.catalog,
-                                          options_.write_buffer_bytes, options_.pause_compaction);
-    if (options_.pause_compaction) rocks.compaction_filter_factory = monitors.pacer;
+    if (options_.pause_compaction) {
+      rocks.compaction_filter_factory = NewCompactionPacer(PauseUnlessUrgent(options_, monitors));
+    }
     RemoveOrphanedCopies(*env_, database->dir);
     rocksdb::DB* db = nullptr;
     rocksdb::Status opened = TableWriter::RemoveLeftovers(*env_, database->dir);

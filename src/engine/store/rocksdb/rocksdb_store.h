@@ -38,7 +38,7 @@ struct RocksDbOptions {
   int compaction_threads = 2;
   // Lowers the CPU priority of RocksDB's compaction threads, which the whole process shares.
   bool nice_compactions = false;
-  // Called after each slice of a compaction that may wait (compaction_pace.h). May be null.
+  // Called after each slice of a compaction that is not urgent. May be null.
   std::function<void(std::uint64_t bytes)> pause_compaction = nullptr;
   // Tests turn this off to keep the tables that they have prepared.
   bool auto_compactions = true;
