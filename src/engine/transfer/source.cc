@@ -53,16 +53,8 @@ void Source::OnOpened(const bucket::Outgoing& transfer) {
 }
 
 void Source::StartStream(const bucket::Outgoing& x, Transfer& t, const v1::Progress& from) {
-  // A split also forwards half of the shard's writes, so its copy must leave more to the writers.
-  const std::size_t most = options_.stream.chunk_bytes;
-  const bool split = !x.split_task.empty();
-  Window& window =
-      windows_
-          .try_emplace({x.target, split}, split ? (most + 1) / 2 : most,
-                       options_.stream.window_bytes, split ? kSplitQueueing : kMoveQueueing)
-          .first->second;
-  t.stream =
-      std::make_unique<Stream>(state_, store_, x, from, options_.stream, window, outbox_, moves_);
+  t.stream = std::make_unique<Stream>(state_, store_, x, from, options_.stream, windows_[x.target],
+                                      outbox_, moves_);
 }
 
 // A forced recovery may have discarded writes that the target has, and reused their log indexes.

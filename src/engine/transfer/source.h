@@ -187,9 +187,8 @@ class Source {
   MovePace pace_{options_.rate_unit};
   TableOutbox outbox_{options_.tables};
   MoveMeter moves_;
-  Jobs jobs_;  // by the number of their reservation
-  // Of the moves or, if the flag is set, the splits to each shard. They outlive their streams.
-  std::map<std::pair<ShardUid, bool>, Window> windows_;
+  Jobs jobs_;                           // by the number of their reservation
+  std::map<ShardUid, Window> windows_;  // They outlive their streams.
   std::map<TransferId, Transfer> transfers_;
   std::map<std::string, SplitDriver> splits_;
 

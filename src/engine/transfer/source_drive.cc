@@ -273,8 +273,7 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
   if (!work->chunks.empty()) t.chunk_at = now_;
   // It waits for other transfers to that shard, as long as these get on.
   if (t.stream->gives_way()) {
-    const Window& window = windows_.at({x.target, !x.split_task.empty()});
-    t.progress_at = std::max(t.progress_at, window.acknowledged_at());
+    t.progress_at = std::max(t.progress_at, windows_.at(x.target).acknowledged_at);
   }
   WakeBy(t.stream->next_at());
 }

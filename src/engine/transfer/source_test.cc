@@ -100,7 +100,7 @@ TEST(SourceOrders, SlotsAreCountedAndABucketMovesOnce) {
 
 TEST(SourceCopy, ChunksAreBoundedAndResentWithTheSameBytes) {
   Cluster cluster(SourceOptions());
-  cluster.Fill(0, 1, 30, 30'000);
+  cluster.Fill(0, 1, 150, 30'000);
   cluster.Fill(0, 2, 1, 900'000);  // larger than a chunk: one of its own
   cluster.lost = 300;
   std::map<std::uint64_t, std::string> seen;
@@ -516,6 +516,29 @@ TEST(SourceSent, PhasesAreShownWithWhatTheyWaitFor) {
   EXPECT_EQ(shown[0].phase(), "sent");
   EXPECT_EQ(shown[0].waiting_for(), "shard-1 to confirm that it serves the buckets");
   EXPECT_EQ(shown[0].buckets(0), 1u);
+}
+
+// Returns the bytes of the chunks that a copy sends to a target that acknowledges none.
+std::uint64_t BytesInFlight(std::uint64_t budget) {
+  Cluster cluster(SourceOptions());
+  cluster.Fill(0, 0, 4000, 1000);
+  std::map<std::uint64_t, std::uint64_t> sizes;
+  cluster.tap = [&](Shard&, Send& send) {
+    if (send.message.has_progress()) send.message.mutable_progress()->set_budget(budget);
+    if (!send.message.has_chunk()) return true;
+    sizes[send.message.chunk().chunk().number()] = send.message.chunk().chunk().payload().size();
+    return false;
+  };
+  cluster.shard(0).Move(Cluster::Uid(1), {0});
+  cluster.RunUntil([] { return false; }, std::chrono::seconds(2));
+  std::uint64_t bytes = 0;
+  for (const auto& [number, size] : sizes) bytes += size;
+  return bytes;
+}
+
+TEST(SourceCopy, ASlowedCopyHasASmallerWindow) {
+  EXPECT_EQ(BytesInFlight(/*budget=*/0) >> 18U, 8U);
+  EXPECT_EQ(BytesInFlight(/*budget=*/100U << 20U) >> 18U, 2U);
 }
 
 // Returns the rates of the first two tables of a slowed move whose target takes none. If

@@ -47,7 +47,7 @@ Stream::Stream(const bucket::StateMachine& state, const store::Store& store,
   moves_.OnOpened(NameOf(state.topology(), target_));
 }
 
-Stream::~Stream() { window_.Drop(window_bytes_); }
+Stream::~Stream() { window_.bytes -= window_bytes_; }
 
 void Stream::SetTableFormat(std::uint32_t table_format) {
   sends_tables_ = resumable_ && state_.version() >= kTableChunkFormat && table_format != 0 &&
@@ -75,17 +75,22 @@ Duration Stream::ResendAllowance() const {
 
 // Under a rate limit a read takes about a tenth of a second's worth, which keeps the rate even.
 ReadLimits Stream::Limits(const TokenBucket& budget) const {
-  const std::uint64_t chunk = window_.chunk();
-  const std::uint64_t most = kChunksPerRead * chunk;
-  return {chunk, budget.rate() == 0 ? most : std::clamp(budget.rate() / 10, chunk, most)};
+  const std::uint64_t most = kChunksPerRead * chunk_bytes_;
+  return {chunk_bytes_,
+          budget.rate() == 0 ? most : std::clamp(budget.rate() / 10, chunk_bytes_, most)};
+}
+
+// The window holds one read. The last chunk may exceed it, so that one of any size passes.
+bool Stream::WindowHasRoom() const {
+  return window_.bytes < std::min(kChunksPerRead * chunk_bytes_, options_.window_bytes);
 }
 
 // The last round is not held up by the window: it stops writes, and it is short. Its last piece
 // waits until it is known to be the last.
 bool Stream::HasNextChunk() const {
   const bool has_room = unacknowledged_tables_ == 0
-                            ? window_.HasRoom()
-                            : unacknowledged_bytes_ + window_.chunk() <= options_.window_bytes;
+                            ? WindowHasRoom()
+                            : unacknowledged_bytes_ + chunk_bytes_ <= options_.window_bytes;
   if (!finishing_) return !copier_.ready().empty() && has_room;
   return !finished_ &&
          (copier_.ready().size() > 1 || (copier_.only_notes_left() && !copier_.has_notes()));
@@ -113,7 +118,7 @@ void Stream::Cut() {
   const bool in_window = unacknowledged_tables_ == 0;
   if (in_window) {
     window_bytes_ += piece.payload.size();
-    window_.Add(piece.payload.size());
+    window_.bytes += piece.payload.size();
   }
   hash_ = bucket::ChainChunk(hash_, chunk.number(), chunk.crc());
   chunk.set_payload(std::move(piece.payload));
@@ -124,16 +129,17 @@ void Stream::Cut() {
     chunk.set_bytes(bytes_);
     finished_ = true;
   }
-  unacknowledged_.push_back(
-      {std::move(chunk), {}, 0, std::move(piece.table), in_window, piece.bytes});
+  unacknowledged_.push_back({std::move(chunk), {}, std::move(piece.table), in_window, piece.bytes});
   ++unsent_;
 }
 
 Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin_round,
                                   Random& random) {
   started_at_ = std::min(started_at_, now);
+  // Small chunks delay the target's calls less, but throttled writers are waiting for them.
+  const bool small = pace.rate() != 0 && !throttle_.active();
+  chunk_bytes_ = small ? (options_.chunk_bytes + 3) / 4 : options_.chunk_bytes;
   if (now >= resend_at_) {
-    if (!unacknowledged_.empty() && unacknowledged_.front().in_window) window_.OnSilence();
     unsent_ = unacknowledged_.size();
     resend_at_ = SteadyTime::max();
   }
@@ -189,7 +195,6 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
   for (; unsent_ > 0; --unsent_) {
     Unacknowledged& next = unacknowledged_[unacknowledged_.size() - unsent_];
     next.sent = meter_.OnSent(now);
-    ++next.sends;
     v1::ChunkMessage& message = work.chunks.emplace_back();
     *message.mutable_chunk() = next.chunk;
     if (next.table) message.set_rate(next.table->rate);
@@ -203,7 +208,6 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
 bool Stream::OnAcknowledged(std::uint64_t next_number, SteadyTime now) {
   std::uint64_t bytes = 0;
   RateMeter::Mark sent;
-  int sends = 0;
   while (!unacknowledged_.empty() && unacknowledged_.front().chunk.number() < next_number) {
     if (unsent_ == unacknowledged_.size()) --unsent_;  // it was to be sent again
     const Unacknowledged& first = unacknowledged_.front();
@@ -215,7 +219,6 @@ bool Stream::OnAcknowledged(std::uint64_t next_number, SteadyTime now) {
     } else if (first.in_window) {
       bytes += first.chunk.payload().size();
       sent = first.sent;
-      sends = first.sends;
     }
     acknowledged_index_ = LogIndex(unacknowledged_.front().chunk.position().forwarded_index());
     unacknowledged_.pop_front();
@@ -224,10 +227,9 @@ bool Stream::OnAcknowledged(std::uint64_t next_number, SteadyTime now) {
   acknowledged_ = next_number;
   acknowledged_at_ = now;
   window_bytes_ -= bytes;
-  window_.Acknowledge(bytes, now);
+  window_.bytes -= bytes;
+  window_.acknowledged_at = now;
   if (bytes > 0) meter_.OnAcknowledged(bytes, sent, now);
-  // Of one that was sent again nobody knows which time is meant.
-  if (sends == 1) window_.OnDelay(bytes, now - sent.sent_at, now);
   resend_.Reset();
   resend_at_ = unacknowledged_.size() > unsent_ ? now + options_.resend_after + ResendAllowance()
                                                 : SteadyTime::max();

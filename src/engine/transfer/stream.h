@@ -18,7 +18,6 @@
 #include "engine/transfer/move_pace.h"
 #include "engine/transfer/rate.h"
 #include "engine/transfer/throttle.h"
-#include "engine/transfer/window.h"
 #include "etalon/v1/log.pb.h"
 #include "etalon/v1/peer.pb.h"
 
@@ -31,6 +30,13 @@ struct StreamOptions {
   Duration resend_after = std::chrono::milliseconds(200);
   Duration resend_cap = std::chrono::seconds(2);
   double assumed_rate = 16 << 20;  // bytes per second, until measured
+};
+
+// The record chunks in flight from all streams to one shard. They are limited, because what queues
+// there delays that shard's writes and the freezes of other transfers.
+struct Window {
+  std::uint64_t bytes = 0;
+  SteadyTime acknowledged_at = SteadyTime::min();
 };
 
 class Stream {
@@ -77,7 +83,7 @@ class Stream {
 
   SteadyTime next_at() const { return std::min(resend_at_, pump_at_); }
   // Nothing of this stream is under way, since other streams to that shard fill the window.
-  bool gives_way() const { return unacknowledged_.empty() && !window_.HasRoom(); }
+  bool gives_way() const { return unacknowledged_.empty() && !WindowHasRoom(); }
   // The target has acknowledged everything, so a lack of progress is not its fault.
   bool waits_for_source() const { return unacknowledged_.empty() && copier_.ready().empty(); }
   bool copied() const { return copier_.copied(); }
@@ -93,6 +99,7 @@ class Stream {
   TableOutbox::Grant AskForTable(const MovePace& pace, SteadyTime now);
   std::uint64_t RateOfNextTable(const MovePace& pace);
   Duration ResendAllowance() const;
+  bool WindowHasRoom() const;
   bool HasNextChunk() const;
   void Cut();
 
@@ -108,9 +115,8 @@ class Stream {
   struct Unacknowledged {
     v1::Chunk chunk;
     RateMeter::Mark sent;
-    int sends = 0;
     std::shared_ptr<const OutgoingTable> table;
-    // False for a table and what follows it, whose delays say nothing about the target's queue.
+    // False for a table and what follows it, which would block other streams for a long time.
     bool in_window = true;
     std::uint64_t bytes = 0;  // Of keys and values.
   };
@@ -140,6 +146,7 @@ class Stream {
   TableOutbox& outbox_;
   MoveMeter& moves_;
   bool sends_tables_ = false;
+  std::uint64_t chunk_bytes_ = options_.chunk_bytes;
   bool lacked_slot_ = false;  // The next table was due, and had to wait for earlier ones.
   RateMeter meter_;
   Backoff resend_;
