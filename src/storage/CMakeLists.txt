@@ -83,7 +83,8 @@ etalon_library(
         node/calls/change_expiries_test.cc node/calls/mutate_results_test.cc node/calls/write_pacer_test.cc
         node/salvage/gap_search_test.cc node/salvage/salvage_source_test.cc
         node/snapshots/snapshot_io_test.cc node/tables/ingest_order_test.cc
-        node/tables/copy_times_test.cc node/tables/table_fetcher_test.cc node/base/downloader_test.cc ${rocksdb_tests}
+        node/tables/copy_times_test.cc node/tables/table_fetcher_test.cc node/tables/table_intake_test.cc
+        node/base/downloader_test.cc ${rocksdb_tests}
   TEST_DEPS sim_world ${rocksdb_test_deps})
 target_compile_definitions(etalon_storage_node PRIVATE ETALON_VERSION="${PROJECT_VERSION}")
 

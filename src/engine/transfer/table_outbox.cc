@@ -31,10 +31,14 @@ TableOutbox::Grant TableOutbox::Ask(ShardUid target, std::uint64_t rate, std::ui
   }
   // Large tables would make a limited rate uneven, and small ones would litter the store.
   const std::uint64_t bytes = rate_limit == 0 ? size_ : std::min(size_, rate_limit / 4);
+  // The build and the two pulls of slowed tables each keep one busy almost all the time.
+  const std::size_t slots = kMaxTables + (rate == 0 ? 0 : 1);
   // An absent target must not hold up the others.
-  if (bytes < SmallestSize() || stuck == kMaxTables) return {};
-  const std::uint64_t most = LowerRate(bytes, rate * kSlowedTable.count());
-  return {slots_.size() >= kMaxTables, std::max(most, SmallestSize())};
+  if (bytes < SmallestSize() || stuck >= slots) return {};
+  // A move follows its budget only with the next table, so a fast one gets tables of half the time.
+  const std::uint64_t longest = rate * kSlowedTable.count();
+  const std::uint64_t slowed = std::max(longest / 2, std::min(longest, options_.max_bytes / 4));
+  return {slots_.size() >= slots, std::max(LowerRate(bytes, slowed), SmallestSize())};
 }
 
 void TableOutbox::Add(const std::shared_ptr<const OutgoingTable>& table, ShardUid target,

@@ -35,13 +35,17 @@ class TableOutboxTest : public ::testing::Test {
   std::uint64_t id_ = 0;
 };
 
-TEST_F(TableOutboxTest, HoldsThreeTables) {
+TEST_F(TableOutboxTest, HoldsThreeTablesAndOneMoreIfSlowed) {
   std::vector<std::shared_ptr<OutgoingTable>> tables;
   while (!Ask().wait) tables.push_back(Build());
   EXPECT_EQ(tables.size(), 3U);
-  EXPECT_EQ(outbox_.Find(id_), tables.back());
+  EXPECT_FALSE(Ask(kMebibyte).wait);
+  tables.push_back(Build());
+  EXPECT_TRUE(Ask(kMebibyte).wait);
   tables.pop_back();
-  EXPECT_EQ(outbox_.Find(id_), nullptr);
+  EXPECT_EQ(outbox_.Find(id_ - 1), tables.back());
+  tables.pop_back();
+  EXPECT_EQ(outbox_.Find(id_ - 1), nullptr);
   EXPECT_FALSE(Ask().wait);
 }
 
@@ -59,7 +63,9 @@ TEST_F(TableOutboxTest, TheSizeFollowsTheSpeedAndTheRateLimit) {
   EXPECT_EQ(Ask().table_bytes, 4 * kMebibyte);
   for (int i = 0; i < 10; ++i) SendAt(100 * kMebibyte);
   EXPECT_EQ(Ask().table_bytes, 16 * kMebibyte);
-  EXPECT_EQ(Ask(5 * kMebibyte).table_bytes, 5 * kMebibyte);
+  EXPECT_EQ(Ask(3 * kMebibyte).table_bytes, 3 * kMebibyte);
+  EXPECT_EQ(Ask(5 * kMebibyte).table_bytes, 4 * kMebibyte);
+  EXPECT_EQ(Ask(20 * kMebibyte).table_bytes, 10 * kMebibyte);
   EXPECT_EQ(outbox_.Ask(kTarget, 0, 8 * kMebibyte, now_).table_bytes, 2 * kMebibyte);
   EXPECT_EQ(outbox_.Ask(kTarget, 0, 3 * kMebibyte, now_).table_bytes, 0U);
 }

@@ -21,7 +21,7 @@ class BackgroundBudget {
   static constexpr Duration kProbeLength = std::chrono::milliseconds(300);
   // The steps of a table run this much faster than its move, which leaves time for probes and
   // syncs.
-  static constexpr double kHeadroom = 1.3;
+  static constexpr double kHeadroom = 1.15;
 
   // `clock` must outlive the instance. No work is slowed below `least_rate`.
   BackgroundBudget(const Clock& clock, std::uint64_t least_rate)

@@ -90,7 +90,7 @@ TEST_F(BackgroundBudgetTest, AWallClockThatStandsStillDoesNotStopTheWork) {
 class TableStepsTest : public BackgroundBudgetTest {
  protected:
   // With the headroom, a step is due every 10 ms.
-  static constexpr std::uint64_t kBytes = 1300;
+  static constexpr std::uint64_t kBytes = 1150;
   static constexpr std::uint64_t kRate = 100'000;
 
   // The next probe is over 7 s away.

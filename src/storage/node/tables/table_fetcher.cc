@@ -48,14 +48,14 @@ Status TableFetcher::CheckFits(const v1::TableFile& table) const {
   return ResourceExhausted("the disk has too little free space", Reason::kDiskFull);
 }
 
-// A follower gets the tables of all sources from one sender, so the rates of those that wait add
-// up.
+// The tables that wait behind a download depend on its rate too. Their rates do not add up, because
+// a backlog would then be worked off in a burst, which calls notice.
 std::uint64_t TableFetcher::RateFrom(const NodeName& sender) const {
   std::uint64_t rate = 0;
   for (const Request& request : requests_) {
     if (request.from != sender || (request.download && !request.download->receiving())) continue;
     if (request.wanted.rate() == 0) return 0;
-    rate += request.wanted.rate();
+    rate = std::max(rate, request.wanted.rate());
   }
   return rate;
 }

@@ -16,7 +16,7 @@ namespace {
 // bytes of records.
 class PacedDownloads {
  public:
-  // With the headroom, and two probes or three, that is about 1,210 parts in ten seconds.
+  // With the headroom, and two probes or three, that is about 1,110 parts in ten seconds.
   static constexpr std::uint64_t kRate = 200;
 
   // Further tables of a sender wait behind its first one.
@@ -85,8 +85,8 @@ TEST(TableFetcherTest, TheRateDoesNotDependOnTheRoundTrip) {
   PacedDownloads downloads;
   downloads.AddSender("distant", std::chrono::milliseconds(40));
   downloads.AddSender("near", Duration::zero());
-  EXPECT_NEAR(downloads.CountParts("distant"), 1260, 70);
-  EXPECT_NEAR(downloads.CountParts("near"), 1260, 70);
+  EXPECT_NEAR(downloads.CountParts("distant"), 1115, 60);
+  EXPECT_NEAR(downloads.CountParts("near"), 1115, 60);
 }
 
 TEST(TableFetcherTest, ASenderIsUsedAgainAfterItsRequestsExpired) {
@@ -97,11 +97,13 @@ TEST(TableFetcherTest, ASenderIsUsedAgainAfterItsRequestsExpired) {
   EXPECT_GT(downloads.CountParts("source"), before * 9 / 10);
 }
 
-TEST(TableFetcherTest, TablesThatWaitAddTheirRates) {
+TEST(TableFetcherTest, ADownloadHasTheHighestRateOfTheTablesBehindIt) {
   PacedDownloads downloads;
   downloads.AddSender("source", std::chrono::milliseconds(4));
   downloads.AddTables("source", 2);
-  EXPECT_NEAR(downloads.CountParts("source"), 3 * 1210, 200);
+  EXPECT_NEAR(downloads.CountParts("source"), 1115, 60);
+  downloads.AddTables("source", 1, 3 * PacedDownloads::kRate);
+  EXPECT_NEAR(downloads.CountParts("source"), 3 * 1115, 180);
   downloads.AddTables("source", 1, /*rate=*/0);
   EXPECT_GT(downloads.CountParts("source"), 9800);
 }

@@ -1,7 +1,10 @@
 #include "storage/node/tables/table_intake.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <functional>
+#include <ranges>
 #include <utility>
 
 namespace etalon::storage {
@@ -70,6 +73,16 @@ void TableIntake::NoteStragglers(const Chunk& chunk, const std::vector<Follower>
   }
 }
 
+// A follower pulls the tables of all sources from this replica, one after another.
+std::uint64_t TableIntake::RateOfAllSources() const {
+  std::map<ShardUid, std::uint64_t> rates;
+  for (const auto& [id, chunk] : chunks_) {
+    std::uint64_t& rate = rates[chunk.transfer.source];
+    rate = std::max(rate, chunk.file.rate());
+  }
+  return std::ranges::fold_left(rates | std::views::values, std::uint64_t{0}, std::plus());
+}
+
 bool TableIntake::Stage(Chunk& chunk, const std::vector<Follower>& followers) {
   const v1::TableFile& table = chunk.file.table();
   if (!files_.Keep(table.id())) {
@@ -93,7 +106,7 @@ bool TableIntake::Stage(Chunk& chunk, const std::vector<Follower>& followers) {
     if (!ask) continue;
     v1::TableMessage message;
     *message.mutable_stage() = table;
-    message.set_rate(chunk.file.rate());
+    message.set_rate(chunk.file.rate() == 0 ? 0 : RateOfAllSources());
     context_.Send(follower.name, table.id(), std::move(message));
   }
   if (lead <= 0) return false;

@@ -60,6 +60,7 @@ class TableIntake {
   };
 
   void NoteStragglers(const Chunk& chunk, const std::vector<Follower>& followers);
+  std::uint64_t RateOfAllSources() const;
   bool Stage(Chunk& chunk, const std::vector<Follower>& followers);
 
   const TableContext context_;
