@@ -28,7 +28,7 @@ constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
 // Work starts at this budget under load.
-constexpr double kModerateBudget = 20;
+constexpr double kModerateBudget = 16;
 
 // The rate grows by at most this share per second. A move follows a change only with its next
 // table, and a higher gain would oscillate.

@@ -48,7 +48,7 @@ class LoadedHost {
     const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.4));
     double rate = 0;
     while (service * rate / (capacity - rate) <
-           (service + round_trip + light) * std::max(0.65 / (1 + rate / 20), 0.1)) {
+           (service + round_trip + light) * std::max(0.65 / (1 + rate / 16), 0.1)) {
       rate += 0.01;
     }
     return rate;
@@ -109,7 +109,7 @@ class BudgetControllerTest : public ::testing::TestWithParam<int> {
 
 TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
   StartMove();
-  EXPECT_LT(host_.Run(1).highest, 24);  // It starts at 20.
+  EXPECT_LT(host_.Run(1).highest, 19.2);  // It starts at 16.
   ExpectSettled(15);
 }
 
@@ -178,7 +178,7 @@ TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotSlowItsStart) {
   host_.Run(30);
   host_.Stall();
   host_.moving = true;
-  EXPECT_GE(host_.Run(2).lowest, 20);
+  EXPECT_GE(host_.Run(2).lowest, 16);
 }
 
 TEST_P(BudgetControllerTest, OneStallDuringAMoveCostsLittle) {
