@@ -16,50 +16,30 @@ Duration PauseFor(std::uint64_t bytes, std::uint64_t rate) {
 
 }  // namespace
 
-void BackgroundBudget::SetRate(std::uint64_t rate) {
-  const std::scoped_lock lock(mutex_);
-  rate_ = rate;
-}
-
 std::uint64_t BackgroundBudget::rate() const {
-  const std::scoped_lock lock(mutex_);
-  return RateAt(clock_.Now());
+  return clock_.Now() < repairs_until_.load() ? std::min(rate_.load(), least_rate_) : rate_.load();
 }
 
-std::uint64_t BackgroundBudget::RateAt(SteadyTime now) const {
-  return now < repairs_until_ ? std::min(rate_, least_rate_) : rate_;
-}
-
-std::uint64_t BackgroundBudget::spent_bytes() const {
-  const std::scoped_lock lock(mutex_);
-  return spent_bytes_;
-}
-
-void BackgroundBudget::Book(std::uint64_t bytes, SteadyTime now) {
+SteadyTime BackgroundBudget::Book(std::uint64_t bytes) {
   spent_bytes_ += bytes;
-  bucket_.SetRate(RateAt(now), now);
+  const std::scoped_lock lock(mutex_);
+  const SteadyTime now = clock_.Now();
+  bucket_.SetRate(rate(), now);
   bucket_.Spend(bytes, now);
   bucket_.ForgiveAfter(now + kBudgetMemory);
-}
-
-void BackgroundBudget::Spend(std::uint64_t bytes) {
-  const std::scoped_lock lock(mutex_);
-  Book(bytes, clock_.Now());
+  return bucket_.due();
 }
 
 void BackgroundBudget::SpendOnRepair(std::uint64_t bytes) {
-  const std::scoped_lock lock(mutex_);
-  const SteadyTime now = clock_.Now();
-  repairs_until_ = now + kBudgetMemory;
-  Book(bytes, now);
+  repairs_until_ = clock_.Now() + kBudgetMemory;
+  Book(bytes);
 }
 
 SteadyTime BackgroundBudget::Draw(std::uint64_t bytes) {
-  const std::scoped_lock lock(mutex_);
+  const SteadyTime due = Book(bytes);
   const SteadyTime now = clock_.Now();
-  Book(bytes, now);
   if (rate_ == 0) return now;
-  return SkipProbe(std::clamp(bucket_.due(), now, now + PauseFor(bytes, least_rate_)));
+  return AfterProbe(std::clamp(due, now, now + PauseFor(bytes, least_rate_)));
 }
 
 SteadyTime BackgroundBudget::DrawForCompaction(std::uint64_t bytes) {
@@ -81,7 +61,6 @@ SteadyTime BackgroundBudget::NextStep(SteadyTime due, std::uint64_t bytes,
 }
 
 void BackgroundBudget::AlignProbes(UnixTime wall) {
-  const std::scoped_lock lock(mutex_);
   const SteadyTime now = clock_.Now();
   if (now < align_at_) return;
   align_at_ = now + kProbePeriod;
@@ -89,12 +68,7 @@ void BackgroundBudget::AlignProbes(UnixTime wall) {
 }
 
 SteadyTime BackgroundBudget::AfterProbe(SteadyTime time) const {
-  const std::scoped_lock lock(mutex_);
-  return SkipProbe(time);
-}
-
-SteadyTime BackgroundBudget::SkipProbe(SteadyTime time) const {
-  const Duration elapsed = ((time - probe_at_) % kProbePeriod + kProbePeriod) % kProbePeriod;
+  const Duration elapsed = ((time - probe_at_.load()) % kProbePeriod + kProbePeriod) % kProbePeriod;
   return time + std::max(kProbeLength - elapsed, Duration::zero());
 }
 

@@ -27,13 +27,13 @@ class BackgroundBudget {
   BackgroundBudget(const Clock& clock, std::uint64_t least_rate)
       : clock_(clock), least_rate_(least_rate) {}
 
-  void SetRate(std::uint64_t rate);
+  void SetRate(std::uint64_t rate) { rate_ = rate; }
   // During a repair, a limited budget drops to the least rate.
   std::uint64_t rate() const;
-  std::uint64_t spent_bytes() const;
+  std::uint64_t spent_bytes() const { return spent_bytes_; }
 
   // Books work that has a schedule of its own.
-  void Spend(std::uint64_t bytes);
+  void Spend(std::uint64_t bytes) { Book(bytes); }
   // Books work that restores redundancy.
   void SpendOnRepair(std::uint64_t bytes);
   // Books work that takes what the others leave. Returns when its next piece may start.
@@ -49,27 +49,25 @@ class BackgroundBudget {
   void OnMoving() { moved_at_ = clock_.Now(); }
 
   // Makes probes start when `wall` is a multiple of the period. It acts at most once in a period,
-  // so a clock that jumps or stands still cannot cause continuous probes.
+  // so a clock that jumps or stands still cannot cause continuous probes. One thread only.
   void AlignProbes(UnixTime wall);
   // Returns the end of the probe that includes `time`, or else `time`.
   SteadyTime AfterProbe(SteadyTime time) const;
 
  private:
-  // These require the mutex.
-  std::uint64_t RateAt(SteadyTime now) const;
-  void Book(std::uint64_t bytes, SteadyTime now);
-  SteadyTime SkipProbe(SteadyTime time) const;
+  // Returns when the rate covers all work so far.
+  SteadyTime Book(std::uint64_t bytes);
 
   const Clock& clock_;
   const std::uint64_t least_rate_;
+  std::atomic<std::uint64_t> rate_ = 0;
+  std::atomic<std::uint64_t> spent_bytes_ = 0;
   std::atomic<SteadyTime> moved_at_ = SteadyTime::min();
-  mutable std::mutex mutex_;  // Guards everything below.
-  std::uint64_t rate_ = 0;
-  std::uint64_t spent_bytes_ = 0;
-  TokenBucket bucket_;
-  SteadyTime repairs_until_ = SteadyTime::min();
-  SteadyTime probe_at_;  // The start of one probe.
+  std::atomic<SteadyTime> repairs_until_ = SteadyTime::min();
+  std::atomic<SteadyTime> probe_at_ = SteadyTime();  // The start of one probe.
   SteadyTime align_at_ = SteadyTime::min();
+  std::mutex mutex_;  // Guards the bucket.
+  TokenBucket bucket_;
 };
 
 }  // namespace etalon::storage
