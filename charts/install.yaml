@@ -854,7 +854,7 @@ spec:
                     x-kubernetes-int-or-string: true
                     default: 100Mi
                     maxLength: 32
-                    description: Limit on the rate at which a backup reads from all storages together. 0 means no limit and no pauses for clients.
+                    description: Limit on the rate at which a backup reads from all storages together. 0 means no limit and no yielding to clients.
                     x-kubernetes-validations:
                     - rule: >-
                         string(self) == '0' || string(self).matches('^([0-9]+|[0-9]+([.][0-9]+)?([kMGTPE]|[KMGTPE]i|[eE][0-9]{1,2}))$') &&
@@ -1157,7 +1157,7 @@ spec:
                 x-kubernetes-int-or-string: true
                 default: 100Mi
                 maxLength: 32
-                description: Limit on the rate at which a backup reads from all storages together. 0 means no limit and no pauses for clients.
+                description: Limit on the rate at which a backup reads from all storages together. 0 means no limit and no yielding to clients.
                 x-kubernetes-validations:
                 - rule: >-
                     string(self) == '0' || string(self).matches('^([0-9]+|[0-9]+([.][0-9]+)?([kMGTPE]|[KMGTPE]i|[eE][0-9]{1,2}))$') &&

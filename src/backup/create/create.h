@@ -23,7 +23,7 @@ struct CreateOptions {
   bool full = false;             // Reuses no file of the previous backup.
   bool from_leaders = false;     // Otherwise a leader is read only if none of its followers can be.
   bool allow_partial = false;    // Skips the buckets that stay unavailable, instead of failing.
-  // Of all reads together. 0 means no limit, and no pauses for clients either.
+  // Of all reads together. 0 means no limit, and no yielding to clients either.
   std::uint64_t bytes_per_second = 100u << 20;
   int workers = 4;  // From 1 to kMaxWorkers.
   Duration deadline = std::chrono::hours(6);

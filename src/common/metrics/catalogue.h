@@ -143,7 +143,8 @@ inline constexpr auto kFamilies = [] {
       Gauge(kStorage, "etalon_background_budget_bytes_per_second", {},
             "Rate of background work that the shard's calls allow; 0 if it is unlimited"),
       Counter(kStorage, "etalon_background_bytes_total", {},
-              "Bytes of background work that count against that budget"),
+              "Bytes of background work that count against that budget, with the fixed cost of "
+              "records; those of a backup count three times"),
       Counter(kStorage, "etalon_gc_bytes_total", {},
               "Bytes garbage-collected from transferred or discarded buckets"),
       Counter(kStorage, "etalon_calls_total", {"mode", "function", "code"}, "Finished calls"),

@@ -101,7 +101,7 @@ inline void AddCreateOptions(CLI::App* sub, BackupOptions* options) {
   sub->add_flag("--full", create.full, "Upload everything, and reuse no file of an older backup");
   sub->add_flag("--from-leaders", create.from_leaders, "Read from leaders instead of followers");
   sub->add_option("--max-bytes-per-second", create.bytes_per_second,
-                  "Limit of all reads; 0 is no limit and no pause for clients (default: 100Mi)")
+                  "Limit of all reads; 0 is no limit and no yielding to clients (default: 100Mi)")
       ->transform(CLI::AsSizeValue(/*kb_is_1000=*/true).description(""))
       // A later transform runs first. AsSizeValue would turn a negative number into a huge one.
       ->transform([](const std::string& text) {
