@@ -7,7 +7,7 @@ etalon_library(
   SOURCES repository/catalog.cc repository/claims.cc format/coverage.cc format/data_files.cc format/manifest.cc
           repository/retention.cc restore/space_map.cc repository/verify.cc create/backup_writer.cc create/bucket_copier.cc
           create/collector.cc create/create.cc restore/restore.cc retrier.cc shard_finder.cc restore/shard_loader.cc
-          create/pacer.cc repository/file_lists.cc format/index.cc
+          repository/file_lists.cc format/index.cc
           repository/stored_files.cc temp_table.cc comparison_gate.cc export/export.cc format/gaps.cc export/route_cache.cc
           create/shard_survey.cc export/backup_reader.cc format/compatibility.cc repository/damage.cc create/file_uploader.cc
           repository/holds.cc create/packing.cc format/places.cc restore/restore_plan.cc repository/states.cc repository/tags.cc

@@ -16,20 +16,31 @@ namespace etalon::backup {
 class Pacer {
  public:
   // `runtime` must outlive it. Without a rate limit, it never waits.
-  Pacer(Runtime& runtime, const CreateOptions& options);
+  Pacer(Runtime& runtime, const CreateOptions& options)
+      : runtime_(runtime), deadline_(options.deadline) {
+    bucket_.SetRate(options.bytes_per_second, started_);
+  }
 
   // Waits as needed after `bytes` were read.
-  void Wait(std::uint64_t bytes);
-  // Whether the backup may be slowed for clients when `fraction` of it is done.
-  bool Yields(double fraction) const;
+  void Wait(std::uint64_t bytes) {
+    std::unique_lock lock(mutex_);
+    const SteadyTime now = runtime_.Now();
+    bucket_.Spend(bytes, now);
+    const Duration wait = bucket_.due() - now;
+    lock.unlock();
+    if (wait > Duration::zero()) runtime_.Sleep(wait);
+  }
+  // Whether the backup may be slowed for clients when `fraction` of it is done. Slower clients are
+  // better than no backup. The schedule ends well before the deadline, as buckets differ in size.
+  bool Yields(double fraction) const {
+    return bucket_.rate() != 0 && runtime_.Now() - started_ <= deadline_ * (0.05 + 0.45 * fraction);
+  }
 
  private:
   Runtime& runtime_;
-  const bool limited_;
   const Duration deadline_;
   const SteadyTime started_ = runtime_.Now();
-
-  std::mutex mutex_;  // Guards the bucket.
+  std::mutex mutex_;  // Guards the bucket, apart from its rate, which never changes.
   TokenBucket bucket_;
 };
 
