@@ -172,7 +172,10 @@ TEST_F(BackgroundWork, ABackupThatYieldsWaitsForTheBudgetOnAFollower) {
     return (world_.now() - began) / std::chrono::milliseconds(1);
   };
   Run(5, 1);
+  const auto& budget = ShardOf(follower).background_budget();
+  const std::uint64_t spent = budget.spent_bytes();
   EXPECT_LT(read_millis(1, /*yields=*/true), 50);
+  EXPECT_EQ((budget.spent_bytes() - spent) / 500'000, 3U);
   Run(5, 2 * kHeavy);
   EXPECT_GT(read_millis(2, /*yields=*/true), 500);
   Run(5, 2 * kHeavy);

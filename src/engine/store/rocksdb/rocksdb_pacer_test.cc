@@ -1,11 +1,14 @@
 #include "engine/store/rocksdb/rocksdb_pacer.h"
 
 #include <gtest/gtest.h>
+#include <rocksdb/convenience.h>
+#include <rocksdb/utilities/options_util.h>
 
 #include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "engine/store/testing/rocksdb_harness.h"
 #include "engine/store/testing/table_owner.h"
@@ -78,6 +81,19 @@ TEST_F(CompactionPacerTest, ACompactionHurriesBeforeWritesAreSlowed) {
   StartCompaction();
   FillLevel0(14);
   EXPECT_EQ(owner().store().Pressure(), 0);
+  EXPECT_EQ(CountPauses(), 1U);
+}
+
+TEST_F(CompactionPacerTest, ACompactionHurriesWhenSpaceIsLow) {
+  StartCompaction();
+  owner().store().SetReserve(std::uint64_t{1} << 60U);
+  // The store turns RocksDB's next compactions off once it has noticed that.
+  ASSERT_TRUE(BecomesTrue([dir = harness().root() + '/' + TableOwner::kStoreDir] {
+    rocksdb::DBOptions options;
+    std::vector<rocksdb::ColumnFamilyDescriptor> families;
+    return rocksdb::LoadLatestOptions(rocksdb::ConfigOptions(), dir, &options, &families).ok() &&
+           families.at(0).options.disable_auto_compactions;
+  }));
   EXPECT_EQ(CountPauses(), 1U);
 }
 
