@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "common/thread_priority.h"
 #include "env/posix/errno_status.h"
 
 namespace etalon {
@@ -132,18 +133,18 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::Open(const std::string& root, Exec
   Fd fd(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd) return ErrnoStatus(errno, "opening the data directory " + root);
   ETALON_RETURN_IF_ERROR(SyncAbove(fd, root));
-  std::unique_ptr<PosixDisk> disk(new PosixDisk(std::move(fd), core));
+  std::unique_ptr<PosixDisk> disk(new PosixDisk(std::move(fd), core, /*bulk=*/false));
   ETALON_ASSIGN_OR_RETURN(disk->bulk_root_, disk->OpenAt("", O_RDONLY | O_DIRECTORY));
   return disk;
 }
 
 Disk& PosixDisk::bulk() {
-  if (bulk_root_) bulk_.reset(new PosixDisk(std::move(bulk_root_), core_));
+  if (bulk_root_) bulk_.reset(new PosixDisk(std::move(bulk_root_), core_, /*bulk=*/true));
   return bulk_ ? *bulk_ : *this;
 }
 
-PosixDisk::PosixDisk(Fd root, Executor& core)
-    : root_(std::move(root)), core_(core), committer_([this] { Commit(); }) {}
+PosixDisk::PosixDisk(Fd root, Executor& core, bool bulk)
+    : root_(std::move(root)), core_(core), committer_([this, bulk] { Commit(bulk); }) {}
 
 PosixDisk::~PosixDisk() {
   {
@@ -162,7 +163,8 @@ void PosixDisk::Submit(DiskJob job, Done done) {
   wake_.notify_one();
 }
 
-void PosixDisk::Commit() {
+void PosixDisk::Commit(bool bulk) {
+  if (bulk) BecomeBatchThread();
   while (true) {
     Job job;
     {

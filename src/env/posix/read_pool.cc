@@ -1,9 +1,9 @@
 #include "env/posix/read_pool.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
+
+#include "common/thread_priority.h"
 
 namespace etalon {
 
@@ -12,52 +12,40 @@ ThreadReadPool::~ThreadReadPool() {
     const std::lock_guard lock(mutex_);
     stopped_ = true;
   }
-  wake_.notify_all();
-  for (std::thread& thread : threads_) thread.join();
+  for (Queue& queue : queues_) {
+    queue.wake.notify_all();
+    for (std::thread& thread : queue.threads) thread.join();
+  }
 }
 
 void ThreadReadPool::Run(ReadPriority priority, Task job, Task done) {
-  if (priority == ReadPriority::kLow) {
-    constexpr int kLowNiceness = 10;
-    if (!low_) low_ = std::make_unique<ThreadReadPool>(core_, kLowNiceness);
-    return low_->Run(ReadPriority::kBackground, std::move(job), std::move(done));
-  }
-  std::size_t needed = 0;
+  Queue& queue = queues_.at(std::to_underlying(priority));
+  std::size_t needed = priority == ReadPriority::kForeground ? kThreads : kBackgroundThreads;
   {
     const std::lock_guard lock(mutex_);
-    auto& queue = priority == ReadPriority::kForeground ? foreground_ : background_;
-    queue.push_back({std::move(job), std::move(done)});
-    needed = std::min(running_ + Runnable(), kThreads);
+    queue.reads.push_back({std::move(job), std::move(done)});
+    needed = std::min(queue.running + queue.reads.size(), needed);
   }
-  if (threads_.size() < needed) threads_.emplace_back([this] { Work(); });
-  wake_.notify_one();
+  if (queue.threads.size() < needed) queue.threads.emplace_back([=, this] { Work(priority); });
+  queue.wake.notify_one();
 }
 
-std::size_t ThreadReadPool::Runnable() const {
-  return foreground_.size() +
-         std::min(background_.size(), kBackgroundThreads - running_background_);
-}
-
-void ThreadReadPool::Work() {
-  // On Linux this changes only the calling thread. A failure is harmless.
-  [[maybe_unused]] const int niceness = ::nice(niceness_);
+void ThreadReadPool::Work(ReadPriority priority) {
+  if (priority == ReadPriority::kBackground) BecomeBatchThread();
+  if (priority == ReadPriority::kLow) BecomeBatchThread(kLowNiceness);
+  Queue& queue = queues_.at(std::to_underlying(priority));
   std::unique_lock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [this] { return stopped_ || Runnable() > 0; });
+    queue.wake.wait(lock, [&] { return stopped_ || !queue.reads.empty(); });
     if (stopped_) return;
-    // Background jobs go first within their share, so that a flood of calls cannot starve them.
-    const bool background = !background_.empty() && running_background_ < kBackgroundThreads;
-    auto& queue = background ? background_ : foreground_;
-    Read read = std::move(queue.front());
-    queue.pop_front();
-    ++running_;
-    running_background_ += background ? 1 : 0;
+    Read read = std::move(queue.reads.front());
+    queue.reads.pop_front();
+    ++queue.running;
     lock.unlock();
     read.job();
     core_.Post([finished = std::move(read)]() mutable { finished.done(); });
     lock.lock();
-    --running_;
-    running_background_ -= background ? 1 : 0;
+    --queue.running;
   }
 }
 

@@ -1,9 +1,9 @@
 #pragma once
 
+#include <array>
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
-#include <memory>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -13,15 +13,16 @@
 
 namespace etalon {
 
-// A ReadPool of threads, which are started when they are first needed.
+// A ReadPool of threads, which are started when they are first needed. A thread cannot raise its
+// CPU priority again, so each ReadPriority has threads of its own.
 class ThreadReadPool final : public ReadPool {
  public:
   // The number of threads is the queue depth that the disk sees, and is unrelated to the cores.
   static constexpr std::size_t kThreads = 64;
   static constexpr std::size_t kBackgroundThreads = 4;
 
-  // `core` outlives the pool. `niceness` is added to that of its threads.
-  explicit ThreadReadPool(Executor& core, int niceness = 0) : core_(core), niceness_(niceness) {}
+  // `core` outlives the pool.
+  explicit ThreadReadPool(Executor& core) : core_(core) {}
   // Waits for the running jobs and drops the others.
   ~ThreadReadPool() override;
 
@@ -32,23 +33,18 @@ class ThreadReadPool final : public ReadPool {
     Task job;
     Task done;
   };
+  struct Queue {
+    std::vector<std::thread> threads;  // Core executor only.
+    std::condition_variable wake;
+    std::deque<Read> reads;
+    std::size_t running = 0;
+  };
 
-  void Work();
-  // The number of queued jobs that may start now. Requires mutex_.
-  std::size_t Runnable() const;
+  void Work(ReadPriority priority);
 
   Executor& core_;
-  const int niceness_;
-  // A thread cannot raise its priority again, so kLow has a pool of its own. Core executor only.
-  std::unique_ptr<ThreadReadPool> low_;
-  std::vector<std::thread> threads_;  // Core executor only.
-
-  std::mutex mutex_;  // Guards everything below.
-  std::condition_variable wake_;
-  std::deque<Read> foreground_;
-  std::deque<Read> background_;
-  std::size_t running_ = 0;
-  std::size_t running_background_ = 0;
+  std::mutex mutex_;             // Guards everything below.
+  std::array<Queue, 3> queues_;  // By priority.
   bool stopped_ = false;
 };
 

@@ -5,13 +5,13 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/table.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdarg>
 #include <cstdint>
 #include <utility>
 
+#include "common/thread_priority.h"
 #include "engine/store/compaction/table_list.h"
 #include "engine/store/write_pressure.h"
 
@@ -35,14 +35,12 @@ class NoLog final : public rocksdb::Logger {
   void Logv(const char* /*format*/, va_list /*arguments*/) override {}
 };
 
-// On busy cores, calls should not wait for compactions. RocksDB's own setting is a niceness of 19,
-// at which other programs could starve them.
+// On busy cores, calls should not wait for compactions. RocksDB's own setting could starve them.
 class NiceCompactions final : public rocksdb::EventListener {
  public:
   void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*job*/) override {
-    constexpr int kIncrement = 10;
-    // On Linux this changes only the calling thread. A failure is harmless.
-    [[maybe_unused]] thread_local const int niceness = ::nice(kIncrement);
+    thread_local bool lowered = false;
+    if (!std::exchange(lowered, true)) BecomeBatchThread(kLowNiceness);
   }
 };
 

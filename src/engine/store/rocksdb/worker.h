@@ -6,11 +6,12 @@
 #include <thread>
 #include <utility>
 
+#include "common/thread_priority.h"
 #include "common/unique_function.h"
 
 namespace etalon::store {
 
-// A thread that runs tasks in the order of posting. Its owner bounds how many it posts.
+// A batch thread that runs tasks in the order of posting. Its owner bounds how many it posts.
 class Worker {
  public:
   Worker() : thread_([this] { Run(); }) {}
@@ -39,6 +40,7 @@ class Worker {
 
  private:
   void Run() {
+    BecomeBatchThread();
     std::unique_lock lock(mutex_);
     for (;;) {
       wake_.wait(lock, [this] { return stopped_ || !tasks_.empty(); });
