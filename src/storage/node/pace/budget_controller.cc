@@ -13,14 +13,14 @@ namespace {
 
 // Background work may add this share of the baseline to the mean latency of calls, and half as much
 // at kModerateBudget. Shards that share a host therefore get similar budgets.
-constexpr double kGreatestSlowdown = 0.65;
+constexpr double kGreatestSlowdown = 0.75;
 constexpr double kLeastSlowdown = 0.1;
 // With few calls, the baseline counts as this many seconds longer, and half of that at
 // kLightCallRate. A few slow calls do less harm than a move that takes days.
 constexpr double kLightLoadAllowance = 0.5;
 constexpr double kLightCallRate = 10;
 // Above 1, the time that all calls together may lose shrinks as the load grows.
-constexpr double kLightnessExponent = 1.4;
+constexpr double kLightnessExponent = 1.45;
 
 // In units. The top of the range counts as unlimited, so that one slow call does not end that
 // state. A budget below the range would not slow a move any further.
@@ -28,7 +28,7 @@ constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
 // Work starts at this budget under load.
-constexpr double kModerateBudget = 16;
+constexpr double kModerateBudget = 12;
 
 // The rate grows by at most this share per second. A move follows a change only with its next
 // table, and a higher gain would oscillate.
@@ -38,6 +38,8 @@ constexpr double kGreatestHarm = 5;
 
 // The time constant of the moving averages other than the baseline, in seconds.
 constexpr double kRecentSeconds = 0.5;
+// That of the baseline during a probe, so that one probe replaces a little less than half of it.
+constexpr Duration kProbeMemory = std::chrono::milliseconds(350);
 
 double InSeconds(Duration duration) { return std::chrono::duration<double>(duration).count(); }
 
@@ -85,7 +87,7 @@ void BudgetController::AddToBaseline(const Sample& sample, Duration time_constan
 
 void BudgetController::OnSample(const Sample& sample) {
   if (sample.elapsed <= Duration::zero()) return;
-  if (sample.probe && rate() != 0) return AddToBaseline(sample, BackgroundBudget::kProbeLength);
+  if (sample.probe && controlling_ && rate() != 0) return AddToBaseline(sample, kProbeMemory);
   // Without this bound, one stall would keep cutting the budget for seconds after it has ended.
   const double usual = baseline_.MeanLatency();
   recent_.Add(sample, kRecentSeconds, usual + 2 * kGreatestHarm * AllowedDelay());
@@ -95,14 +97,16 @@ void BudgetController::OnSample(const Sample& sample) {
   // This is half of the least rate to which any work is slowed.
   const bool idle = work < unit_ / 2;
   // Every tick measures the baseline now, so it can average over a longer time than in a probe.
-  if (idle) AddToBaseline(sample, BackgroundBudget::kProbePeriod);
+  if (idle) AddToBaseline(sample, BackgroundBudget::kProbePeriod / 2);
   const bool was_controlling = std::exchange(controlling_, !idle && serves_calls());
   if (!controlling_) {
     rate_ = StartingRate();
   } else if (!was_controlling) {
     // Work that starts must not be blamed for earlier delays. Nor may it hide behind those of an
-    // earlier load, such as an import, which the baseline remembers for longer.
-    const double latency = std::min(usual, recent_.MeanLatency());
+    // earlier load, such as an import, which the baseline remembers for longer. A small difference
+    // is only the noise of the shorter average.
+    const double latest = recent_.MeanLatency();
+    const double latency = usual > (1 + kGreatestSlowdown / 2) * latest ? latest : usual;
     baseline_.seconds = baseline_.calls * latency;
     recent_.seconds = recent_.calls * latency;
   } else {

@@ -45,10 +45,10 @@ class LoadedHost {
   }
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
-    const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.4));
+    const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.45));
     double rate = 0;
     while (service * rate / (capacity - rate) <
-           (service + round_trip + light) * std::max(0.65 / (1 + rate / 16), 0.1)) {
+           (service + round_trip + light) * std::max(0.75 / (1 + rate / 12), 0.1)) {
       rate += 0.01;
     }
     return rate;
@@ -109,7 +109,7 @@ class BudgetControllerTest : public ::testing::TestWithParam<int> {
 
 TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
   StartMove();
-  EXPECT_LT(host_.Run(1).highest, 19.2);  // It starts at 16.
+  EXPECT_LT(host_.Run(1).highest, 14.4);  // It starts at 12.
   ExpectSettled(15);
 }
 
@@ -178,7 +178,21 @@ TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotSlowItsStart) {
   host_.Run(30);
   host_.Stall();
   host_.moving = true;
-  EXPECT_GE(host_.Run(2).lowest, 16);
+  EXPECT_GE(host_.Run(2).lowest, 12);
+}
+
+TEST_P(BudgetControllerTest, AQuietMomentBeforeAMoveHardlySlowsIt) {
+  const auto rate_after = [](double factor) {
+    LoadedHost host(static_cast<std::uint64_t>(GetParam()));
+    host.Run(4 * LoadedHost::kProbeSeconds);  // No probe corrects the baseline in the next 7 s.
+    host.service *= factor;
+    host.Run(1);
+    host.service /= factor;
+    host.moving = true;
+    host.Run(6);
+    return host.Run(1).highest;
+  };
+  EXPECT_GT(rate_after(0.85), 0.85 * rate_after(1));
 }
 
 TEST_P(BudgetControllerTest, OneStallDuringAMoveCostsLittle) {
