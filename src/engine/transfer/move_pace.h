@@ -22,7 +22,7 @@ inline constexpr std::uint64_t kRateUnit = 1U << 20U;
 
 // The bytes that a table counts against a budget. Each record also has a fixed cost.
 inline std::uint64_t CostOfTable(const v1::TableFile& table) {
-  constexpr std::uint64_t kCostPerRecord = 40;
+  constexpr std::uint64_t kCostPerRecord = 32;
   return table.bytes() + kCostPerRecord * table.records();
 }
 

@@ -55,7 +55,7 @@ TEST_F(MovePaceTest, TheMinimumDependsOnTheReplicasAndYieldsToTheLimit) {
 TEST_F(MovePaceTest, SmallRecordsGetFewerBytesFromABudgetButTheSameMinimum) {
   v1::TableFile table;
   table.set_records(100);
-  table.set_bytes(4000);
+  table.set_bytes(3200);
   pace_.OnTable(table);
   pace_.SetBudget(50, SteadyTime::min());
   EXPECT_EQ(Rate(), 25U);

@@ -20,7 +20,7 @@ constexpr double kLeastSlowdown = 0.1;
 constexpr double kLightLoadAllowance = 0.5;
 constexpr double kLightCallRate = 10;
 // Above 1, the time that all calls together may lose shrinks as the load grows.
-constexpr double kLightnessExponent = 1.45;
+constexpr double kLightnessExponent = 1.5;
 
 // In units. The top of the range counts as unlimited, so that one slow call does not end that
 // state. A budget below the range would not slow a move any further.
@@ -28,7 +28,7 @@ constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
 // Work starts at this budget under load.
-constexpr double kModerateBudget = 12;
+constexpr double kModerateBudget = 13;
 
 // The rate grows by at most this share per second. A move follows a change only with its next
 // table, and a higher gain would oscillate.

@@ -45,10 +45,10 @@ class LoadedHost {
   }
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
-    const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.45));
+    const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.5));
     double rate = 0;
     while (service * rate / (capacity - rate) <
-           (service + round_trip + light) * std::max(0.75 / (1 + rate / 12), 0.1)) {
+           (service + round_trip + light) * std::max(0.75 / (1 + rate / 13), 0.1)) {
       rate += 0.01;
     }
     return rate;
@@ -109,7 +109,7 @@ class BudgetControllerTest : public ::testing::TestWithParam<int> {
 
 TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
   StartMove();
-  EXPECT_LT(host_.Run(1).highest, 14.4);  // It starts at 12.
+  EXPECT_LT(host_.Run(1).highest, 15.6);  // It starts at 13.
   ExpectSettled(15);
 }
 
@@ -178,7 +178,7 @@ TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotSlowItsStart) {
   host_.Run(30);
   host_.Stall();
   host_.moving = true;
-  EXPECT_GE(host_.Run(2).lowest, 12);
+  EXPECT_GE(host_.Run(2).lowest, 13);
 }
 
 TEST_P(BudgetControllerTest, AQuietMomentBeforeAMoveHardlySlowsIt) {
