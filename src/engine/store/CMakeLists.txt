@@ -46,7 +46,7 @@ if(ETALON_ROCKSDB)
             rocksdb/rocksdb_table_format.h rocksdb/rocksdb_writer.h rocksdb/worker.h rocksdb/rocksdb_compaction.h
             rocksdb/rocksdb_idle_compactor.h rocksdb/rocksdb_survey.h rocksdb/rocksdb_pacer.h rocksdb/rocksdb_low_space.h
             rocksdb/rocksdb_verifier.h rocksdb/rocksdb_copy_backfill.h
-    DEPS store
+    DEPS env_posix store
     LIBS RocksDB::rocksdb-shared
     TESTS rocksdb/record_cache_test.cc rocksdb/rocksdb_crash_test.cc rocksdb/rocksdb_damage_test.cc
           rocksdb/rocksdb_full_disk_test.cc rocksdb/rocksdb_manifest_test.cc rocksdb/rocksdb_deletion_test.cc

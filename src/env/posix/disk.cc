@@ -9,8 +9,8 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "common/thread_priority.h"
 #include "env/posix/errno_status.h"
+#include "env/posix/thread_priority.h"
 
 namespace etalon {
 

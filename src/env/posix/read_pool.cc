@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/thread_priority.h"
+#include "env/posix/thread_priority.h"
 
 namespace etalon {
 

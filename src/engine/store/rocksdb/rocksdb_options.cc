@@ -11,9 +11,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/thread_priority.h"
 #include "engine/store/compaction/table_list.h"
 #include "engine/store/write_pressure.h"
+#include "env/posix/thread_priority.h"
 
 namespace etalon::store {
 namespace {

@@ -6,8 +6,8 @@
 #include <thread>
 #include <utility>
 
-#include "common/thread_priority.h"
 #include "common/unique_function.h"
+#include "env/posix/thread_priority.h"
 
 namespace etalon::store {
 

@@ -1,4 +1,4 @@
-#include "common/thread_priority.h"
+#include "env/posix/thread_priority.h"
 
 #include <sched.h>
 #include <sys/syscall.h>
