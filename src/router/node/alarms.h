@@ -1,7 +1,11 @@
 // Many alarms behind one timer: at most one for each key.
 #pragma once
 
+// Debian's Abseil uses uintptr_t without including its header.
+// clang-format off
+#include <cstdint>
 #include <absl/container/flat_hash_map.h>
+// clang-format on
 
 #include <cstddef>
 #include <functional>
