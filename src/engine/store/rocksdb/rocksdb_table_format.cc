@@ -4,9 +4,6 @@
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/sst_file_writer.h>
 
-#include <algorithm>
-#include <atomic>
-#include <cstdint>
 #include <utility>
 
 #include "engine/store/rocksdb/rocksdb_block_cache.h"
@@ -52,19 +49,9 @@ class StringEnv final : public rocksdb::EnvWrapper {
   std::string& bytes_;
 };
 
-// Trying to compress random data is a sixth of a build. Keys are hashed, so successive tables hold
-// similar data, and this many skip the compression after one that it did not shrink.
-constexpr int kUncompressedTables = 7;
-
 class RocksDbTableBuilder final : public TableBuilder {
  public:
-  // `skips` counts the tables that are still to skip the compression, and outlives the builder.
-  RocksDbTableBuilder(rocksdb::Options options, std::size_t expected_bytes, std::atomic<int>& skips)
-      : skips_(skips), compresses_(skips <= 0) {
-    if (!compresses_) {
-      --skips;
-      options.compression = options.bottommost_compression = rocksdb::kNoCompression;
-    }
+  RocksDbTableBuilder(rocksdb::Options options, std::size_t expected_bytes) {
     bytes_.reserve(expected_bytes + expected_bytes / 8);
     options.env = &env_;
     // A small buffer stays in the processor's cache.
@@ -77,25 +64,14 @@ class RocksDbTableBuilder final : public TableBuilder {
 
   void Add(std::string_view key, std::string_view value) override {
     if (status_.ok()) status_ = writer_->Put(ToSlice(key), ToSlice(value));
-    if (!compresses_) return;
-    // A block omits the prefix that a key shares with the last, and adds 3 lengths and a trailer.
-    const auto unshared = key.end() - std::ranges::mismatch(key, last_key_).in1;
-    uncompressed_bytes_ += static_cast<std::uint64_t>(unshared) + value.size() + 3 + 8;
-    last_key_ = key;
   }
   Result<std::string> Finish() override {
     if (status_.ok()) status_ = writer_->Finish();
     if (!status_.ok()) return Internal("cannot build a table: " + status_.ToString());
-    // RocksDB too keeps a compressed block only if that saves an eighth.
-    if (compresses_ && bytes_.size() > uncompressed_bytes_ / 8 * 7) skips_ = kUncompressedTables;
     return std::move(bytes_);
   }
 
  private:
-  std::atomic<int>& skips_;
-  const bool compresses_;
-  std::string last_key_;
-  std::uint64_t uncompressed_bytes_ = 0;
   std::string bytes_;
   StringEnv env_{bytes_};
   std::unique_ptr<rocksdb::SstFileWriter> writer_;
@@ -110,7 +86,7 @@ class RocksDbTableFormat final : public TableFormat {
 
   std::uint32_t id() const override { return kRocksDb; }
   std::unique_ptr<TableBuilder> NewBuilder(std::size_t expected_bytes) const override {
-    return std::make_unique<RocksDbTableBuilder>(options_, expected_bytes, skips_);
+    return std::make_unique<RocksDbTableBuilder>(options_, expected_bytes);
   }
   Status Check(Disk& /*disk*/, const std::string& path, std::string_view first_key,
                std::string_view last_key) const override {
@@ -150,7 +126,6 @@ class RocksDbTableFormat final : public TableFormat {
 
  private:
   const std::string root_;
-  mutable std::atomic<int> skips_ = 0;
   rocksdb::Options options_ = ToRocksOptions({}, NewBlockCache(0), OpenMode::kExisting);
 };
 

@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/random.h"
 #include "engine/store/compaction/table_list.h"
 #include "engine/store/testing/rocksdb_harness.h"
 #include "engine/store/testing/table_owner.h"
@@ -156,35 +155,6 @@ TEST_F(RocksDbTableTest, MergesOfCheckpointsKeepTheOrderOfTablesWritesAndDeletio
 }
 
 // Other replicas copy the file later and compare its CRC.
-TEST_F(RocksDbTableTest, OnlyTheTablesAfterAnIncompressibleOneSkipTheCompression) {
-  const auto size_of = [this](const Model& records) {
-    return std::filesystem::file_size(PathOf(owner_.Add(records).path));
-  };
-  char range = 'b';
-  const auto is_compressed = [&] {
-    return size_of(TableOwner::Records(range++, 0, 100, std::string(1000, 'v'))) < 20'000;
-  };
-  // This table is larger than its keys and values, although the compression shrinks it.
-  Model tiny;
-  for (char c = 0; c < 120; ++c) {
-    for (char d = 0; d < 120; ++d) tiny[{range, c, d}] = "";
-  }
-  ++range;
-  EXPECT_GT(size_of(tiny), 3 * tiny.size());
-  EXPECT_TRUE(is_compressed());
-
-  Random random(1);
-  Model noise = TableOwner::Records(range++, 0, 1000);
-  for (auto& [key, value] : noise) {
-    while (value.size() < 100) value += static_cast<char>(random.Next());
-  }
-  owner_.Add(noise);
-  for (int i = 0; i < 7; ++i) EXPECT_FALSE(is_compressed());
-  EXPECT_TRUE(is_compressed());
-  EXPECT_TRUE(is_compressed());
-  owner_.ExpectModelAfterCheckpointAndCrash();
-}
-
 TEST_F(RocksDbTableTest, TheOriginalFileNeverChanges) {
   owner_.Put(TableOwner::Key('b', 1) + "-between", "This overlap forces a sequence number.");
   ASSERT_TRUE(owner_.Checkpoint().ok());
