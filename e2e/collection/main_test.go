@@ -3,6 +3,7 @@ package collection
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,7 +32,13 @@ func installOperator(ctx context.Context, file string) error {
 		return err
 	}
 	_, err := cluster.Kubectl(ctx, kube, "", "-n", "etalon-system", "rollout", "status", "deployment/etalon-operator", "--timeout=2m")
-	return err
+	if err != nil {
+		// The timeout does not say why, and the events are gone with the cluster.
+		warnings, unknown := cluster.Kubectl(ctx, kube, "", "get", "events", "--all-namespaces", "--field-selector=type=Warning",
+			"--output=custom-columns=:involvedObject.name,:reason,:message", "--no-headers")
+		return errors.Join(fmt.Errorf("%w\n%s", err, warnings), unknown)
+	}
+	return nil
 }
 
 func TestMain(m *testing.M) {

@@ -10,7 +10,8 @@ cgroupRoot: /${node}
 clusterDNS: ["${host}"]
 clusterDomain: cluster.local
 containerRuntimeEndpoint: unix://${home}/containerd.sock
-evictionHard: {memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%}
+# The nodes share the disk of this machine. A percentage of a large one would refuse pods while there is enough space.
+evictionHard: {memory.available: 100Mi, nodefs.available: 100Mi, imagefs.available: 100Mi}
 failCgroupV1: false
 failSwapOn: false
 imageGCHighThresholdPercent: 100
