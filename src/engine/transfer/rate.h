@@ -27,7 +27,6 @@ class RateMeter {
   Mark OnSent(SteadyTime now) const { return {now, delivered_}; }
   // `bytes` were acknowledged; `mark` is that of the last piece of them.
   void OnAcknowledged(std::uint64_t bytes, const Mark& mark, SteadyTime now);
-  Duration TimeFor(std::uint64_t bytes) const;
   double bytes_per_second() const { return rate_; }
 
  private:

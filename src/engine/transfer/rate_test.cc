@@ -18,7 +18,6 @@ TEST(RateMeter, ABurstOfAcknowledgementsIsNotTakenForSpeed) {
   for (int i = 0; i < 4; ++i) meter.OnAcknowledged(256 << 10, marks[i], At(100 + i));
   EXPECT_GT(meter.bytes_per_second(), 9e6);
   EXPECT_LT(meter.bytes_per_second(), 11e6);
-  EXPECT_GT(meter.TimeFor(1 << 20), milliseconds(90));
 }
 
 TEST(RateMeter, LittleDataTellsNothing) {

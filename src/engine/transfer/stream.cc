@@ -15,7 +15,7 @@ namespace {
 // Each read seeks in every level of the store, so it takes several chunks at once.
 constexpr std::size_t kChunksPerRead = 4;
 // The last round ignores the window, so it must fit into the target's queue.
-constexpr std::uint64_t kMaxLastRoundBytes = 1 << 20;
+constexpr double kMaxLastRoundBytes = 1 << 20;
 // Writers are not slowed for a target that has been silent for this long.
 constexpr Duration kUnresponsiveAfter = std::chrono::milliseconds(500);
 // A table that is dropped frees its slot without an event.
@@ -197,8 +197,9 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
     next.sent = meter_.OnSent(now);
     v1::ChunkMessage& message = work.chunks.emplace_back();
     *message.mutable_chunk() = next.chunk;
-    if (next.table) message.set_rate(next.table->rate);
-    if (next.table) pace.OnTable(next.table->file);
+    if (!next.table) continue;
+    message.set_rate(next.table->rate);
+    pace.OnTable(next.table->file);
   }
   if (!work.chunks.empty() && resend_at_ == SteadyTime::max()) {
     resend_at_ = now + resend_.Next(random) + ResendAllowance();
@@ -246,9 +247,9 @@ void Stream::ResendSoon(SteadyTime now) {
 bool Stream::NearEnd(Duration freeze) const {
   // One round at least tells how large the records are that are written now. The last chunk waits
   // at the target for all that came before it, and nobody can write the buckets meanwhile.
+  const double sendable = meter_.bytes_per_second() * std::chrono::duration<double>(freeze).count();
   return copier_.only_notes_left() && waits_for_source() && copier_.knows_record_size() &&
-         copier_.BacklogBytes() <= kMaxLastRoundBytes &&
-         meter_.TimeFor(copier_.BacklogBytes()) <= freeze;
+         static_cast<double>(copier_.BacklogBytes()) <= std::min(sendable, kMaxLastRoundBytes);
 }
 
 void Stream::Finish() { finishing_ = true; }
