@@ -12,14 +12,9 @@ void AppendBatches::Rank(const std::map<MemberId, LogIndex>& matched) {
   slowest_first.reserve(matched.size());
   for (const auto& [member, index] : matched)
     slowest_first.emplace_back(index, !IsSpare(member), member);
-  std::sort(slowest_first.begin(), slowest_first.end());
+  std::ranges::sort(slowest_first);
   slowest_first.resize(matched.size() / 2);
-  spare_.clear();
-  for (const auto& follower : slowest_first) spare_.push_back(std::get<MemberId>(follower));
-}
-
-bool AppendBatches::IsSpare(MemberId member) const {
-  return std::find(spare_.begin(), spare_.end(), member) != spare_.end();
+  spare_.assign_range(slowest_first | std::views::elements<2>);
 }
 
 bool AppendBatches::Hold(MemberId to, const std::string& append) {
@@ -35,13 +30,6 @@ std::vector<std::string> AppendBatches::Take(MemberId to) {
   auto batch = batches_.extract(to);
   if (!batch) return {};
   return std::move(batch.mapped().appends);
-}
-
-std::vector<MemberId> AppendBatches::Waiting() const {
-  std::vector<MemberId> members;
-  members.reserve(batches_.size());
-  for (const auto& [member, batch] : batches_) members.push_back(member);
-  return members;
 }
 
 }  // namespace etalon::consensus

@@ -4,9 +4,11 @@
 // one takes its place. To Raft that is a network that delays messages. Pure.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <map>
+#include <ranges>
 #include <string>
 #include <vector>
 
@@ -26,14 +28,14 @@ class AppendBatches {
 
   // Takes the matched index of every voter but the leader. With none, no follower is spare.
   void Rank(const std::map<MemberId, LogIndex>& matched);
-  bool IsSpare(MemberId member) const;
+  bool IsSpare(MemberId member) const { return std::ranges::contains(spare_, member); }
 
   // False if the append is to be sent at once, after the follower's batch.
   bool Hold(MemberId to, const std::string& append);
   // Removes and returns a follower's batch, in order.
   std::vector<std::string> Take(MemberId to);
   // The followers that have a batch.
-  std::vector<MemberId> Waiting() const;
+  std::vector<MemberId> Waiting() const { return {std::from_range, std::views::keys(batches_)}; }
   // True if no follower is spare and no append is held.
   bool idle() const { return spare_.empty() && batches_.empty(); }
 
