@@ -175,7 +175,8 @@ void Scrubber::OnPart(bool of_verification, const Result<Part>& part) {
     return;
   }
   read_pause_ = {};
-  of_verification ? budget_.SpendOnRepair(part->bytes) : budget_.Spend(part->bytes);
+  using enum BackgroundBudget::Work;
+  budget_.Spend(part->bytes, of_verification ? kRepair : kOther);
   of_verification ? OnVerified(*part) : OnScrubbed(*part);
 }
 

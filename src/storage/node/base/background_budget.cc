@@ -20,23 +20,19 @@ std::uint64_t BackgroundBudget::rate() const {
   return clock_.Now() < repairs_until_.load() ? std::min(rate_.load(), least_rate_) : rate_.load();
 }
 
-SteadyTime BackgroundBudget::Book(std::uint64_t bytes) {
+SteadyTime BackgroundBudget::Spend(std::uint64_t bytes, Work work) {
   spent_bytes_ += bytes;
   const std::scoped_lock lock(mutex_);
   const SteadyTime now = clock_.Now();
+  if (work == Work::kRepair) repairs_until_ = now + kBudgetMemory;
   bucket_.SetRate(rate(), now);
   bucket_.Spend(bytes, now);
   bucket_.ForgiveAfter(now + kBudgetMemory);
   return bucket_.due();
 }
 
-void BackgroundBudget::SpendOnRepair(std::uint64_t bytes) {
-  repairs_until_ = clock_.Now() + kBudgetMemory;
-  Book(bytes);
-}
-
 SteadyTime BackgroundBudget::Draw(std::uint64_t bytes) {
-  const SteadyTime due = Book(bytes);
+  const SteadyTime due = Spend(bytes);
   const SteadyTime now = clock_.Now();
   if (rate_ == 0) return now;
   return AfterProbe(std::clamp(due, now, now + PauseFor(bytes, least_rate_)));

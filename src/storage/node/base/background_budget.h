@@ -23,6 +23,8 @@ class BackgroundBudget {
   // syncs.
   static constexpr double kHeadroom = 1.15;
 
+  enum class Work : std::uint8_t { kRepair, kOther };  // A repair restores redundancy.
+
   // `clock` must outlive the instance. No work is slowed below `least_rate`.
   BackgroundBudget(const Clock& clock, std::uint64_t least_rate)
       : clock_(clock), least_rate_(least_rate) {}
@@ -32,10 +34,8 @@ class BackgroundBudget {
   std::uint64_t rate() const;
   std::uint64_t spent_bytes() const { return spent_bytes_; }
 
-  // Books work that has a schedule of its own.
-  void Spend(std::uint64_t bytes) { Book(bytes); }
-  // Books work that restores redundancy.
-  void SpendOnRepair(std::uint64_t bytes);
+  // Books work that has a schedule of its own. Returns when the rate covers all work so far.
+  SteadyTime Spend(std::uint64_t bytes, Work work = Work::kOther);
   // Books work that takes what the others leave. Returns when its next piece may start.
   SteadyTime Draw(std::uint64_t bytes);
   // The same for a compaction, which counts only during a move and for some minutes after it.
@@ -55,9 +55,6 @@ class BackgroundBudget {
   SteadyTime AfterProbe(SteadyTime time) const;
 
  private:
-  // Returns when the rate covers all work so far.
-  SteadyTime Book(std::uint64_t bytes);
-
   const Clock& clock_;
   const std::uint64_t least_rate_;
   std::atomic<std::uint64_t> rate_ = 0;

@@ -44,7 +44,8 @@ class BackgroundBudgetTest : public ::testing::Test, private Clock {
 
 TEST_F(BackgroundBudgetTest, UnlimitedWorkNeverWaits) {
   budget_.OnMoving();
-  EXPECT_EQ(RateOf(&BackgroundBudget::DrawForCompaction, [this] { budget_.SpendOnRepair(99); }),
+  EXPECT_EQ(RateOf(&BackgroundBudget::DrawForCompaction,
+                   [this] { budget_.Spend(99, BackgroundBudget::Work::kRepair); }),
             50'000);
 }
 
@@ -69,7 +70,7 @@ TEST_F(BackgroundBudgetTest, CompactionsWaitMostDuringAMoveAndNotAtAllLongAfterI
 
 TEST_F(BackgroundBudgetTest, ARepairTakesALimitedBudgetWhileItRuns) {
   budget_.SetRate(10'000);
-  budget_.SpendOnRepair(1);
+  budget_.Spend(1, BackgroundBudget::Work::kRepair);
   EXPECT_EQ(budget_.rate(), kLeast);
   now_ += std::chrono::seconds(1);
   EXPECT_EQ(budget_.rate(), 10'000U);

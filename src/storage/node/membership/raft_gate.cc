@@ -21,7 +21,7 @@ void RaftGate::OnDiverged() {
 SendResult RaftGate::SendToMember(MemberId to, Lane lane, std::string bytes) {
   if (fence_.closed()) return SendResult::kUnknown;
   // Only snapshots use this lane.
-  if (lane == Lane::kBulk) node_.budget.SpendOnRepair(bytes.size());
+  if (lane == Lane::kBulk) node_.budget.Spend(bytes.size(), BackgroundBudget::Work::kRepair);
   MemberLink::Local local;
   local.disk = disk_status_();
   if (replica_.formed()) {
