@@ -10,7 +10,7 @@ namespace etalon {
 
 enum class ReadPriority : std::uint8_t {
   kForeground,  // A call waits for it.
-  kBackground,  // A bulk read. Only a few run at a time, so they never occupy the whole pool.
+  kBackground,  // A bulk read. Only a few run at a time.
   kLow,         // A bulk read that also runs at a low CPU priority.
 };
 
