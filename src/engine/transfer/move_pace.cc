@@ -22,15 +22,10 @@ void MovePace::OnProgress(ShardUid target, const v1::Progress& progress, SteadyT
   target_expires_ = now + kStallTime;
 }
 
-void MovePace::OnTable(const v1::TableFile& table) {
-  bytes_per_cost_ = static_cast<double>(table.bytes()) / static_cast<double>(CostOfTable(table));
-}
-
 void MovePace::Update(const v1::Settings& settings, std::size_t replicas, SteadyTime now) {
   const std::uint64_t budget = LowerRate(own_budget_, now < target_expires_ ? target_budget_ : 0);
   min_rate_ = unit_ * kMinRates.at(std::clamp<std::size_t>(replicas, 1, kMinRates.size()) - 1);
-  const auto rate = static_cast<std::uint64_t>(static_cast<double>(budget) * bytes_per_cost_);
-  rate_ = budget == 0 || settings.full_speed() ? 0 : std::max(rate, min_rate_);
+  rate_ = budget == 0 || settings.full_speed() ? 0 : std::max(budget, min_rate_);
   limit_ = settings.max_transfer_bytes_per_second();
   bucket_.SetRate(LowerRate(rate_, limit_), now);
 }

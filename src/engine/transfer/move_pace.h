@@ -20,12 +20,6 @@ namespace etalon::transfer {
 // smaller unit, so that little data reaches them.
 inline constexpr std::uint64_t kRateUnit = 1U << 20U;
 
-// The bytes that a table counts against a budget. Each record also has a fixed cost.
-inline std::uint64_t CostOfTable(const v1::TableFile& table) {
-  constexpr std::uint64_t kCostPerRecord = 32;
-  return table.bytes() + kCostPerRecord * table.records();
-}
-
 class MovePace {
  public:
   // No budget slows a source below this many units. They are for one, two, and three or more
@@ -37,8 +31,6 @@ class MovePace {
   // Takes this shard's budget. `probe_end` is not in the future unless a probe is running.
   void SetBudget(std::uint64_t rate, SteadyTime probe_end);
   void OnProgress(ShardUid target, const v1::Progress& progress, SteadyTime now);
-  // Assumes that the next records are as large as those of `table`, which this source has built.
-  void OnTable(const v1::TableFile& table);
   // Applies the above to rate() and bucket().
   void Update(const v1::Settings& settings, std::size_t replicas, SteadyTime now);
 
@@ -64,7 +56,6 @@ class MovePace {
   ShardUid target_;
   std::uint64_t target_budget_ = 0;
   SteadyTime target_expires_ = SteadyTime::min();
-  double bytes_per_cost_ = 1;
 
   std::uint64_t min_rate_ = 0;
   std::uint64_t rate_ = 0;

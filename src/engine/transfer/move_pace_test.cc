@@ -52,19 +52,6 @@ TEST_F(MovePaceTest, TheMinimumDependsOnTheReplicasAndYieldsToTheLimit) {
   EXPECT_FALSE(pace_.yields());
 }
 
-TEST_F(MovePaceTest, SmallRecordsGetFewerBytesFromABudgetButTheSameMinimum) {
-  v1::TableFile table;
-  table.set_records(100);
-  table.set_bytes(3200);
-  pace_.OnTable(table);
-  pace_.SetBudget(50, SteadyTime::min());
-  EXPECT_EQ(Rate(), 25U);
-  pace_.SetBudget(5, SteadyTime::min());
-  EXPECT_EQ(Rate(), 4U);
-  pace_.SetBudget(0, SteadyTime::min());
-  EXPECT_EQ(Rate(), 0U);
-}
-
 TEST_F(MovePaceTest, FullSpeedIgnoresBudgetsAndProbes) {
   pace_.SetBudget(10, now_ + std::chrono::seconds(1));
   Report(1, 10);

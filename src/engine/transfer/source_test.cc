@@ -572,8 +572,7 @@ std::vector<std::uint64_t> RatesOfTables(bool overwrite) {
 }
 
 TEST(SlowedTables, AreSentAtFullSpeedWhileForwardedWritesQueue) {
-  // The first table tells the source the fixed cost of its records.
-  EXPECT_EQ(RatesOfTables(/*overwrite=*/false), (std::vector<std::uint64_t>{50'000, 48'475}));
+  EXPECT_EQ(RatesOfTables(/*overwrite=*/false), (std::vector<std::uint64_t>{50'000, 50'000}));
   EXPECT_EQ(RatesOfTables(/*overwrite=*/true), (std::vector<std::uint64_t>{50'000, 0}));
 }
 

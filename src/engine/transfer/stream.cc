@@ -197,9 +197,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
     next.sent = meter_.OnSent(now);
     v1::ChunkMessage& message = work.chunks.emplace_back();
     *message.mutable_chunk() = next.chunk;
-    if (!next.table) continue;
-    message.set_rate(next.table->rate);
-    pace.OnTable(next.table->file);
+    if (next.table) message.set_rate(next.table->rate);
   }
   if (!work.chunks.empty() && resend_at_ == SteadyTime::max()) {
     resend_at_ = now + resend_.Next(random) + ResendAllowance();

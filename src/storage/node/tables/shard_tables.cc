@@ -7,7 +7,6 @@
 
 #include "engine/consensus/payload.h"
 #include "engine/store/data_bytes.h"
-#include "engine/transfer/move_pace.h"
 #include "proto/format.h"
 #include "proto/wire.h"
 
@@ -176,7 +175,7 @@ void ShardTables::OnRead(const NodeName& from, std::uint64_t id, const v1::Table
   const auto table = state_ == nullptr ? nullptr : transfers_->source().outbox().Find(id);
   if (!table) return files_.Serve(from, id, range);
   if (range.offset() >= table->contents.size()) return;
-  context_.budget.Spend(ShareOfPart(table->file, range.size(), transfer::CostOfTable(table->file)));
+  context_.budget.Spend(RecordBytesOfPart(table->file, range.size()));
   if (range.offset() + range.size() == table->contents.size()) {
     stats_.Count("transfers_out_tables");
     stats_.Count("transfers_out_bytes", table->file.bytes());

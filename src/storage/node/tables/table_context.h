@@ -18,10 +18,9 @@ namespace etalon::storage {
 // The largest part of a file that a replica serves.
 inline constexpr std::uint32_t kMaxTablePartBytes = 1U << 20U;
 
-// Returns the part's share of `total`, which belongs to the whole table.
-inline std::uint64_t ShareOfPart(const v1::TableFile& table, std::uint64_t part_size,
-                                 std::uint64_t total) {
-  return part_size * total / std::max<std::uint64_t>(table.size(), 1);
+// Rates and budgets count keys and values, so a part counts as its share of those.
+inline std::uint64_t RecordBytesOfPart(const v1::TableFile& table, std::uint64_t part_size) {
+  return part_size * table.bytes() / std::max<std::uint64_t>(table.size(), 1);
 }
 
 // Everything must outlive the objects that are given a copy.

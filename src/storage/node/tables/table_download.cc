@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "engine/bucket/table_chunks.h"
-#include "engine/transfer/move_pace.h"
 
 namespace etalon::storage {
 namespace {
@@ -62,7 +61,7 @@ void TableDownload::RequestMore() {
 }
 
 void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
-  due_ = context_.budget.NextStep(due_, ShareOfPart(table_, size, table_.bytes()), rate_);
+  due_ = context_.budget.NextStep(due_, RecordBytesOfPart(table_, size), rate_);
   v1::TableMessage message;
   message.mutable_read()->set_offset(offset);
   message.mutable_read()->set_size(size);
@@ -70,7 +69,7 @@ void TableDownload::Request(std::uint64_t offset, std::uint32_t size) {
 }
 
 void TableDownload::OnPart(v1::TablePart part) {
-  context_.budget.Spend(ShareOfPart(table_, part.data().size(), transfer::CostOfTable(table_)));
+  context_.budget.Spend(RecordBytesOfPart(table_, part.data().size()));
   downloader_.OnPart(0, part.offset(), std::move(*part.mutable_data()));
 }
 
