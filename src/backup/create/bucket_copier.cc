@@ -83,7 +83,7 @@ Result<v1::ReadBucketResponse> BucketCopier::ReadPage(const Source& source,
   request.set_min_index(source.read_index.value());
   request.set_with_expiry(true);
   request.set_with_drops(true);
-  request.set_yields(pacer_.Yields(fraction()));
+  request.set_yields(pacer_.Yields(fraction_));
   Retrier behind(runtime_, kWaitWhileBehind);
   Retrier busy(runtime_, kWaitWhileBusy);
   for (;;) {
@@ -139,16 +139,6 @@ Status BucketCopier::fatal() const {
   return DeadlineExceeded(
       "the backup had copied " + std::to_string(static_cast<int>(100 * fraction_)) +
       " % of the buckets at its deadline. Raise the deadline or the rate limit");
-}
-
-double BucketCopier::fraction() const {
-  const std::scoped_lock lock(mutex_);
-  return fraction_;
-}
-
-void BucketCopier::SetFraction(double fraction) {
-  const std::scoped_lock lock(mutex_);
-  fraction_ = fraction;
 }
 
 BucketCopier::Totals BucketCopier::totals() const {

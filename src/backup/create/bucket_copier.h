@@ -1,6 +1,7 @@
 // Copies runs of buckets from replicas into a backup, within its rate limit and deadline.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -65,7 +66,7 @@ class BucketCopier {
   Status fatal() const;
 
   // Sets the fraction in the progress that it reports.
-  void SetFraction(double fraction);
+  void SetFraction(double fraction) { fraction_ = fraction; }
   Totals totals() const;
 
  private:
@@ -76,7 +77,6 @@ class BucketCopier {
   Status CheckDroppedSpaces(const v1::ReadBucketResponse& page);
   // Counts the page, and waits as long as the pacer requires.
   void Account(const v1::ReadBucketResponse& page);
-  double fraction() const;
 
   Storages& storages_;
   BackupWriter& writer_;
@@ -88,7 +88,7 @@ class BucketCopier {
   mutable std::mutex mutex_;
   Status failure_;
   Totals totals_;
-  double fraction_ = 0;
+  std::atomic<double> fraction_ = 0;
 };
 
 }  // namespace etalon::backup
