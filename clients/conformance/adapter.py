@@ -12,12 +12,11 @@ from collections.abc import AsyncIterator, Awaitable, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from checks import WAIT_SECONDS, Mismatch, brief, expect, together
+from checks import WAIT_SECONDS, Mismatch, brief, expect
 
 Json = dict[str, Any]
 ShardingKey = int | str | bytes
 MAX_LINE_BYTES = 256 << 20
-START_TIMEOUT_MS = 1000 * WAIT_SECONDS * 3 // 4
 LINE_FIELDS = ("timeout_ms", "request_id_text", "no_buckets", "events")
 # Stands for a value above the 64 MiB limit of a message. Encoding a real one for each client would take seconds.
 HUGE = "<more than 64 MiB>"
@@ -174,11 +173,6 @@ class Adapter:
     async def new_request_id(self, ttl_ms: int) -> str:
         return str((await self.send("new_request_id", {"ttlMillis": ttl_ms}))["text"])
 
-    async def await_start(self) -> None:
-        """Waits for a first call to end. Among many new processes, loading a JVM's classes can outlast a default timeout."""
-        with contextlib.suppress(CallFailed):  # The user may lack the grant, and the case reports any other fault.
-            await self.get("records", self.name, b"start", timeout_ms=START_TIMEOUT_MS)
-
     async def finish(self) -> None:
         self._stdin.close()
         try:
@@ -230,6 +224,4 @@ class Program:
 @contextlib.asynccontextmanager
 async def connect_all(programs: Sequence[Program], *addresses: str) -> AsyncIterator[list[Adapter]]:
     async with contextlib.AsyncExitStack() as stack:
-        clients = [await stack.enter_async_context(program.connect(*addresses)) for program in programs]
-        await together(client.await_start() for client in clients)
-        yield clients
+        yield [await stack.enter_async_context(program.connect(*addresses)) for program in programs]

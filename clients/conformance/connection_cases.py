@@ -87,7 +87,6 @@ async def load_reaches_two_routers(direct: Adapter, collection: Collection) -> N
     """Needs a collection with Int64 keys and two routers."""
     first, second = (Relay(address) for address in collection.addresses())
     async with first.listening(), second.listening(), direct.program.connect(first.address, second.address) as client:
-        await client.await_start()
         # Each router must get far more than a handshake. The rounds allow for one that connects late.
         for _ in range(100):
             await together(client.put("other", number, client.name.encode(), bytes(4096)) for number in range(32))

@@ -28,7 +28,6 @@ async def store(client: Adapter, records: Iterable[Record]) -> None:
 
 
 async def open_streams(client: Adapter) -> None:
-    await client.await_start()
     for _ in range(16):
         await client.get("records", client.name, b"warm-up")
 

@@ -25,7 +25,7 @@ import operation_cases
 import repeat_cases
 import security_cases
 import watch_cases
-from adapter import Adapter, Program, connect_all
+from adapter import Adapter, Program
 from checks import Mismatch, Named, for_each, together
 from collection import WITH_FUNCTIONS, Collection
 from fixtures import LARGE, PAGES, store
@@ -68,7 +68,7 @@ class Report:
 async def connect(stack: contextlib.AsyncExitStack, options: argparse.Namespace, collection: Collection, port: int) -> list[Adapter]:
     await stack.enter_async_context(collection.running(options.bin.resolve(), port))
     await collection.ready()
-    return await stack.enter_async_context(connect_all(options.adapter, *collection.addresses()))
+    return [await stack.enter_async_context(program.connect(*collection.addresses())) for program in options.adapter]
 
 
 async def run_on_shared_collections(options: argparse.Namespace, work: Path, report: Report) -> None:

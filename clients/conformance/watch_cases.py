@@ -217,7 +217,6 @@ async def watch_across_a_rotation(programs: Sequence[Program], collection: Colle
 
     async with contextlib.AsyncExitStack() as stack:
         clients = [await stack.enter_async_context(program.connect(environment={"ETALON_SECRET_DIR": str(password.parent)})) for program in programs]
-        await for_each(clients, Adapter.await_start)
         async with _watching([(client, "") for client in clients], clients[0], 1) as events:
             collection.change(users=[user | {"rotation": 1} for user in USERS], security=SECURITY | {"caRotation": 1})
             await until("the password has changed", is_rotated)
@@ -229,7 +228,6 @@ async def watch_grant(programs: Sequence[Program], collection: Collection) -> No
     async def check(program: Program) -> None:
         for user, allowed, denied in (("reader", [], [["records"], []]), ("watcher", [["records"]], [["records", "other"], []]), ("mirror", [[]], [])):
             async with program.connect(environment={"ETALON_SECRET_DIR": str(collection.secret(user))}) as client:
-                await client.await_start()
                 for spaces in allowed:
                     await _token(client, **({"spaces": spaces} if spaces else {}))
                 for spaces in denied:
