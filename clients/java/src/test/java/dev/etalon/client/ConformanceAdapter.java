@@ -6,10 +6,14 @@ import com.google.gson.Gson;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
+import io.grpc.Server;
+import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -65,7 +69,25 @@ final class ConformanceAdapter {
     client = view;
   }
 
+  /**
+   * Loads gRPC's classes before any call has a deadline. With a dozen new JVMs on a slow host, that
+   * takes longer than the default timeout.
+   */
+  private static void warmUp() throws IOException {
+    GrpcSslContexts.forClient().build();
+    Server server =
+        NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0)).build().start();
+    try (Client client = Client.builder().addresses("127.0.0.1:" + server.getPort()).build()) {
+      client.withTimeout(Duration.ofMinutes(2)).get(Key.of("a", "s", "k"));
+    } catch (EtalonException _) {
+      // The server has no methods.
+    } finally {
+      server.shutdownNow();
+    }
+  }
+
   public static void main(String[] args) throws IOException {
+    warmUp();
     Client.Builder builder = Client.builder().addresses(args[0]);
     Optional.ofNullable(System.getenv("ETALON_SECRET_DIR"))
         .map(Path::of)
