@@ -7,6 +7,7 @@ import { OutcomeUnknownError } from './errors';
 import { errorOf, Failure, hasCode } from './failure';
 import { type Channel, unchanged } from './router';
 import type { Routers } from './routers';
+import type { Login } from './secret';
 import type { CallOptions, WriteOptions } from './types';
 import { Write } from './write';
 
@@ -47,7 +48,7 @@ export class Call {
   private readonly signal: AbortSignal | undefined;
   private backoffMs = MIN_BACKOFF_MS;
   private last: Failure | undefined;
-  private rejectedAt: number | undefined;
+  private rejected: { login: Login; since: number } | undefined;
   /** Ends the current attempt or pause. */
   private stop: (() => void) | undefined;
 
@@ -108,7 +109,7 @@ export class Call {
       while (!complete) {
         // gRPC has buffered further messages, which cancelling does not discard.
         this.checkWanted();
-        const timer = setTimeout(() => { stream.cancel(); }, this.silenceMs ?? this.deadline - performance.now());
+        const timer = setTimeout(() => { stream.cancel(); }, this.silenceMs ?? Math.max(this.deadline - performance.now(), 0));
         const { value } = await messages.next().catch((error: unknown) => {
           throw new StreamBroken(this.failureOf(channel, error as StatusObject), received > 0);
         }).finally(() => { clearTimeout(timer); });
@@ -131,7 +132,7 @@ export class Call {
   /** The time that the application takes for a message does not count, so this follows it. */
   progressed(): void {
     if (this.patienceMs !== undefined) this.deadline = performance.now() + this.patienceMs;
-    this.last = this.rejectedAt = undefined;
+    this.last = this.rejected = undefined;
     this.movable = !this.write;
   }
 
@@ -143,7 +144,8 @@ export class Call {
       routers.refresh(true);
       failure.error.message = [`the router rejects the Secret in ${routers.secret.directory}`, failure.error.message, routers.secret.problem]
         .filter(Boolean).join(': ');
-      if (performance.now() - (this.rejectedAt ??= performance.now()) >= REJECTION_GRACE_MS) throw this.errorFor(failure);
+      if (this.rejected?.login !== routers.login) this.rejected = { login: routers.login, since: performance.now() };
+      if (performance.now() - this.rejected.since >= REJECTION_GRACE_MS) throw this.errorFor(failure);
     } else if (!failure.retryable) {
       throw this.errorFor(failure);
     }
@@ -153,7 +155,7 @@ export class Call {
     const delayMs = Math.min(this.backoffMs * (1 + Math.random()), this.deadline - performance.now() + 1);
     this.backoffMs = Math.min(2 * this.backoffMs, MAX_BACKOFF_MS / 2);
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, delayMs);
+      const timer = setTimeout(resolve, Math.max(delayMs, 0));
       this.stop = () => { clearTimeout(timer); resolve(); };
     });
   }

@@ -74,6 +74,10 @@ export class Routers {
     };
   }
 
+  get login(): Login {
+    return this.#login;
+  }
+
   /** Reads the Secret and looks up the names again, if that is due. */
   refresh(urgent: boolean): void {
     const now = performance.now();

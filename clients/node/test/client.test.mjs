@@ -12,9 +12,12 @@ import { promisify } from 'node:util';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import * as etalon from '@etalon/client';
 import grpc from '@grpc/grpc-js';
+import { Call } from '../dist/call.js';
+import { errorOf, Failure } from '../dist/failure.js';
 import { ErrorInfoSchema, StatusSchema } from '../dist/generated/status_details_pb.js';
 import { Store } from '../dist/generated/store_pb.js';
 import { parseJson, stringifyJson } from '../dist/json.js';
+import { Routers } from '../dist/routers.js';
 import { Secret } from '../dist/secret.js';
 
 /** Returns a client, and an emitter of its router's calls. */
@@ -163,6 +166,22 @@ test('a stalled TLS handshake does not keep the process alive', async (t) => {
   const options = { addresses: `127.0.0.1:${(await listenSilently(t)).address().port}`, secretDirectory: newSecret(t)[0], timeoutMs: 500 };
   const program = `new (require('@etalon/client').Client)(${JSON.stringify(options)}).get('a', 's', 'k').catch((error) => console.log(error.name))`;
   assert.equal((await promisify(execFile)(process.execPath, ['-e', program], { timeout: 100_000 })).stdout, 'DeadlineExceededError\n');
+});
+
+test('new credentials get their own grace period', async (t) => {
+  const [directory] = newSecret(t);
+  const routers = new Routers(`127.0.0.1:${(await listenSilently(t)).address().port}`, directory);
+  t.after(() => routers.close());
+  let now = performance.now();
+  t.mock.method(performance, 'now', () => now);
+  const call = new Call({ routers, timeoutMs: 100_000, calls: new Set(), closed: false }, {});
+  const reject = () => call.backOff(new Failure(errorOf(grpc.status.UNAUTHENTICATED, '', 'withdrawn'), false, true));
+  await reject();
+  writeFileSync(join(directory, 'password'), 'new');
+  now += 1001;
+  await reject();
+  now += 1001;
+  await assert.rejects(reject(), etalon.UnauthenticatedError);
 });
 
 test('a Secret may be saved by any editor, and a half-written one is not used', (t) => {

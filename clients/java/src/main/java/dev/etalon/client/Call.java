@@ -15,7 +15,7 @@ final class Call {
   private static final long MAX_BACKOFF_MS = 500;
   // Files and routers do not change at one instant, so rejected credentials are tried for this
   // long.
-  private static final long REJECTION_GRACE_MS = 1000;
+  static final long REJECTION_GRACE_MS = 1000;
   private static final int MAX_REQUEST_BYTES = 8 << 20;
 
   /** Null if the call cannot write. */
@@ -32,7 +32,8 @@ final class Call {
 
   private final Routers routers;
   private long backoffMs = MIN_BACKOFF_MS;
-  private long rejectedAt = NEVER;
+  private Secret.Login rejected;
+  private long rejectedAt;
   private Failure last;
   private volatile boolean aborted;
   private Attempt<?> current;
@@ -87,8 +88,10 @@ final class Call {
               Failure.error(Code.UNAUTHENTICATED, failure.error().reason(), message),
               failure.lost(),
               failure.fromRouter());
-      rejectedAt = Math.min(rejectedAt, now());
-      if (now() - rejectedAt >= REJECTION_GRACE_MS) {
+      if (rejected != routers.login()) {
+        rejected = routers.login();
+        rejectedAt = now();
+      } else if (now() - rejectedAt >= REJECTION_GRACE_MS) {
         throw errorFor(failure);
       }
     } else if (!failure.retryable()) {
@@ -108,7 +111,7 @@ final class Call {
   /** Forgets the failures so far. */
   void progressed() {
     last = null;
-    rejectedAt = NEVER;
+    rejected = null;
     movable = write == null;
   }
 

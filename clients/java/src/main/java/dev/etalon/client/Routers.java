@@ -119,14 +119,21 @@ final class Routers {
         + (problems.isEmpty() ? "still connecting" : problems);
   }
 
+  synchronized Secret.Login login() {
+    return login;
+  }
+
   boolean hasSecret() {
     return secret != null;
   }
 
   /** Reads the Secret again if that is due, and returns the router's message with its context. */
   String onRejection(String message) {
-    if (claim(secretReadAt, URGENT_INTERVAL_MS)) {
-      readSecret();
+    synchronized (secret) {
+      // A read that a worker has claimed may be late, and the call must not give up before it.
+      if (claim(secretReadAt, URGENT_INTERVAL_MS) || secretReadAt.get() == Call.NEVER) {
+        readSecret();
+      }
     }
     return "the router rejects the Secret in "
         + secret.directory
@@ -167,10 +174,12 @@ final class Routers {
   }
 
   private void readSecret() {
-    try {
-      update(secret.load());
-    } finally {
-      secretReadAt.set(Call.now());
+    synchronized (secret) {
+      try {
+        update(secret.load());
+      } finally {
+        secretReadAt.set(Call.now());
+      }
     }
   }
 

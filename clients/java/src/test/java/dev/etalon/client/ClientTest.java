@@ -291,12 +291,36 @@ class ClientTest {
     assertFalse(cursor.join().iterator().hasNext());
   }
 
-  @Test
-  void readsSecretsFromAnyEditorAndSkipsHalfWrittenOnes(@TempDir Path directory) throws Exception {
+  private static void createAuthority(Path directory) throws Exception {
     String command =
         "openssl req -x509 -newkey ed25519 -nodes -subj /CN=ca -keyout unused -out ca.crt";
     assertEquals(
         0, new ProcessBuilder(command.split(" ")).directory(directory.toFile()).start().waitFor());
+  }
+
+  @Test
+  void newCredentialsGetTheirOwnGracePeriod(@TempDir Path directory) throws Exception {
+    createAuthority(directory);
+    for (String name : List.of("server-name", "username", "password")) {
+      Files.writeString(directory.resolve(name), "old");
+    }
+    try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+      Routers routers = new Routers("127.0.0.1:" + silent.getLocalPort(), directory);
+      Call call = new Call(new Settings(routers, 100_000, false, null, null), null);
+      Failure rejection = Failure.unsent(Code.UNAUTHENTICATED, "", "withdrawn");
+      call.backOff(rejection);
+      Files.writeString(directory.resolve("password"), "new");
+      Thread.sleep(Call.REJECTION_GRACE_MS + 1);
+      call.backOff(rejection);
+      Thread.sleep(Call.REJECTION_GRACE_MS + 1);
+      assertThrows(EtalonException.Unauthenticated.class, () -> call.backOff(rejection));
+      routers.close();
+    }
+  }
+
+  @Test
+  void readsSecretsFromAnyEditorAndSkipsHalfWrittenOnes(@TempDir Path directory) throws Exception {
+    createAuthority(directory);
     String certificate = Files.readString(directory.resolve("ca.crt"));
     for (var charset : List.of(UTF_8, StandardCharsets.UTF_16LE, StandardCharsets.UTF_16BE)) {
       for (var file :
