@@ -66,8 +66,9 @@ Result<std::string> VisitRanges(const store::Snapshot& snapshot,
 
 // Keeps the description of a table small, because it is logged.
 constexpr int kMaxTableBuckets = 16384;
-// A slowed build pauses after this much, which takes a fraction of a millisecond.
+// A slowed build pauses after either of these, which takes a fraction of a millisecond.
 constexpr std::uint64_t kBytesPerPause = 64U << 10U;
+constexpr std::uint64_t kRecordsPerPause = 128;
 
 }  // namespace
 
@@ -107,13 +108,16 @@ Result<std::optional<RangeRead>> ReadTable(const store::Snapshot& snapshot,
   TableRecorder recorder(*options.format, bytes, *table);
   const auto pause = table->rate != 0 ? options.pause : nullptr;
   std::uint64_t paused_at = 0;
+  std::uint64_t step_records = 0;
   const auto take = [&](std::string_view key, std::string_view value) {
     const int buckets = file.keyed_buckets_size() + file.keyless_buckets_size();
     if (file.bytes() >= bytes || buckets >= kMaxTableBuckets) return false;
     recorder.Add(key, value);
-    if (pause && file.bytes() >= paused_at + kBytesPerPause) {
+    ++step_records;
+    if (pause && (file.bytes() >= paused_at + kBytesPerPause || step_records == kRecordsPerPause)) {
       pause(file.bytes() - paused_at, table->rate);
       paused_at = file.bytes();
+      step_records = 0;
     }
     return true;
   };

@@ -3,10 +3,13 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "engine/bucket/request_ids.h"
 #include "engine/store/memory/memory_store.h"
+#include "engine/store/memory/memory_table_format.h"
 #include "env/sim/disk.h"
 #include "env/sim/events.h"
 #include "etalon/v1/log.pb.h"
@@ -113,6 +116,26 @@ TEST_F(Chunks, EachPieceEndsWhereTheNextBegins) {
     }
     EXPECT_EQ(count, 6u);
   }
+}
+
+TEST_F(Chunks, ASlowedBuildPausesAfterFewLargeRecordsOrManySmallOnes) {
+  for (int i = 0; i < 300; ++i) Put(0, std::to_string(i), "small");
+  for (int i = 0; i < 6; ++i) Put(1, std::to_string(i), std::string(40'000, 'v'));
+  const auto records_at_pauses = [&](std::uint32_t bucket, std::uint64_t rate) {
+    std::vector<std::uint64_t> records;
+    const auto table = std::make_shared<OutgoingTable>();
+    table->rate = rate;
+    const TableOptions options{
+        .format = store::NewMemoryTableFormat(),
+        .min_bytes = 1,
+        .pause = [&](std::uint64_t, std::uint64_t) { records.push_back(table->file.records()); }};
+    const auto ranges = RangesOf(0, {bucket}, kBuckets);
+    EXPECT_TRUE(ReadTable(*store_->NewSnapshot(), ranges, "", options, 1 << 20, table).ok());
+    return records;
+  };
+  EXPECT_EQ(records_at_pauses(0, /*rate=*/1), (std::vector<std::uint64_t>{128, 256}));
+  EXPECT_EQ(records_at_pauses(1, /*rate=*/1), (std::vector<std::uint64_t>{2, 4, 6}));
+  EXPECT_TRUE(records_at_pauses(0, /*rate=*/0).empty());
 }
 
 TEST_F(Chunks, ARoundCarriesPresentValuesAndTombstones) {
