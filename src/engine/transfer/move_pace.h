@@ -22,8 +22,8 @@ inline constexpr std::uint64_t kRateUnit = 1U << 20U;
 
 class MovePace {
  public:
-  // No budget slows a source below this many units. They are for one, two, and three or more
-  // replicas, because each of them makes a copy.
+  // No budget slows a source below this many units on average. They are for one, two, and three or
+  // more replicas, because each of them makes a copy.
   static constexpr std::array<std::uint64_t, 3> kMinRates = {21, 10, 4};
 
   explicit MovePace(std::uint64_t unit = kRateUnit) : unit_(unit) {}
@@ -31,8 +31,12 @@ class MovePace {
   // Takes this shard's budget. `probe_end` is not in the future unless a probe is running.
   void SetBudget(std::uint64_t rate, SteadyTime probe_end);
   void OnProgress(ShardUid target, const v1::Progress& progress, SteadyTime now);
+  // Takes whether the shard has outgoing transfers. Those with short gaps count as one move.
+  void SetActive(bool active, SteadyTime now);
   // Applies the above to rate() and bucket().
   void Update(const v1::Settings& settings, std::size_t replicas, SteadyTime now);
+  // Charges bucket(), and counts the bytes towards the minimum rate.
+  void OnCopied(std::uint64_t bytes, SteadyTime now);
 
   // The rate that the budgets allow.
   std::uint64_t rate() const { return rate_; }
@@ -40,8 +44,8 @@ class MovePace {
   std::uint64_t limit() const { return limit_; }
   // Whether the budgets allow less than the limit.
   bool yields() const { return bucket_.rate() != limit_; }
-  // Whether rate() is the minimum, so that nothing may slow the move further.
-  bool at_minimum() const { return rate_ != 0 && rate_ == min_rate_; }
+  // Whether the move has fallen behind its minimum rate. rate() then lets it catch up.
+  bool behind() const { return behind_; }
   // No records are copied before this time. Tables pause in each of their steps instead.
   SteadyTime probe_end() const { return rate_ > min_rate_ ? probe_end_ : SteadyTime::min(); }
   // It has the lower of rate() and limit().
@@ -58,6 +62,9 @@ class MovePace {
   SteadyTime target_expires_ = SteadyTime::min();
 
   std::uint64_t min_rate_ = 0;
+  SteadyTime idle_since_ = SteadyTime::min();
+  SteadyTime behind_at_ = SteadyTime::min();  // Unless it copies more before.
+  bool behind_ = false;
   std::uint64_t rate_ = 0;
   std::uint64_t limit_ = 0;
   TokenBucket bucket_;

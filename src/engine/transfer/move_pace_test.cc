@@ -19,6 +19,17 @@ class MovePaceTest : public ::testing::Test {
     pace_.OnProgress(ShardUid(target), progress, now_);
   }
 
+  // Copies `bytes` in each of these seconds. Returns the rate afterwards.
+  std::uint64_t Copy(int seconds, std::uint64_t bytes) {
+    for (int i = 0; i < seconds; ++i) {
+      Rate();
+      pace_.SetActive(true, now_);
+      now_ += std::chrono::seconds(1);
+      pace_.OnCopied(bytes, now_);
+    }
+    return Rate();
+  }
+
   SteadyTime now_;
   v1::Settings settings_;
   MovePace pace_{/*unit=*/1};
@@ -45,11 +56,33 @@ TEST_F(MovePaceTest, TheMinimumDependsOnTheReplicasAndYieldsToTheLimit) {
   EXPECT_EQ(Rate(2), 10U);
   EXPECT_EQ(Rate(5), 4U);
   EXPECT_TRUE(pace_.yields());
-  EXPECT_TRUE(pace_.at_minimum());
   settings_.set_max_transfer_bytes_per_second(3);
   Rate();
   EXPECT_EQ(pace_.bucket().rate(), 3U);
   EXPECT_FALSE(pace_.yields());
+}
+
+TEST_F(MovePaceTest, AMoveThatFallsBehindTheMinimumCatchesUpAtTwiceTheRate) {
+  pace_.SetBudget(1, SteadyTime::min());
+  EXPECT_EQ(Copy(100, 40), 4U);
+  EXPECT_EQ(Copy(9, 2), 4U);
+  EXPECT_FALSE(pace_.behind());
+  EXPECT_EQ(Copy(2, 2), 8U);
+  EXPECT_TRUE(pace_.behind());
+  EXPECT_EQ(Copy(1000, 0), 8U);
+  EXPECT_EQ(Copy(4, 8), 8U);
+  EXPECT_EQ(Copy(1, 8), 4U);
+}
+
+TEST_F(MovePaceTest, OnlyALongGapBetweenTransfersEndsTheDelayOfAMove) {
+  pace_.SetBudget(1, SteadyTime::min());
+  EXPECT_EQ(Copy(10, 0), 8U);
+  pace_.SetActive(false, now_);
+  now_ += std::chrono::seconds(2);
+  EXPECT_EQ(Copy(1, 4), 8U);
+  pace_.SetActive(false, now_);
+  now_ += std::chrono::seconds(6);
+  EXPECT_EQ(Copy(1, 0), 4U);
 }
 
 TEST_F(MovePaceTest, FullSpeedIgnoresBudgetsAndProbes) {

@@ -43,6 +43,7 @@ Output Source::Step(SteadyTime now, const Input& input) {
     DriveSplits();
     DriveJobs();
   }
+  pace_.SetActive(!transfers_.empty(), now_);
   moves_.SetActive(!transfers_.empty(), now_);
   return std::exchange(out_, {});
 }

@@ -59,13 +59,12 @@ TableOutbox::Grant Stream::AskForTable(const MovePace& pace, SteadyTime now) {
   return outbox_.Ask(target_, pace.rate(), pace.limit(), now);
 }
 
-// A table that is spread over time delays the next tables and the forwarded writes. It is sent at
-// full speed if that would cost the move its minimum rate, or would make writers wait.
-std::uint64_t Stream::RateOfNextTable(const MovePace& pace) {
-  const bool too_slow = std::exchange(lacked_slot_, false) && pace.at_minimum();
+// A table that is spread over time delays the forwarded writes. It is sent at full speed if that
+// would make writers wait.
+std::uint64_t Stream::RateOfNextTable(const MovePace& pace) const {
   const bool writes_queue = throttle_.active() || unacknowledged_bytes_ + copier_.BacklogBytes() >
                                                       options_.window_bytes / 2;
-  return too_slow || writes_queue ? 0 : pace.rate();
+  return writes_queue ? 0 : pace.rate();
 }
 
 // The target copies a table to all its replicas before it acknowledges the chunk.
@@ -150,10 +149,9 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
   pump_at_ = SteadyTime::max();
   // One step at a time, so that calls need not wait for more, except while they wait anyway.
   for (bool more = !finished_; more;) {
-    budget.Spend(copier_.TakeCopiedBytes(), now);
+    pace.OnCopied(copier_.TakeCopiedBytes(), now);
     if (!copier_.copying()) budget.Refund(std::exchange(prepaid_, 0));
     const TableOutbox::Grant grant = AskForTable(pace, now);
-    lacked_slot_ |= grant.wait && !copier_.reading() && budget.due() <= now;
     const bool probing = grant.table_bytes == 0 && now < pace.probe_end();
     const bool may_copy = finishing_ || (!grant.wait && !probing && budget.due() <= now);
     const bool yields = !may_copy && !grant.wait && pace.yields() && !copier_.copied();

@@ -97,7 +97,7 @@ class Stream {
  private:
   ReadLimits Limits(const TokenBucket& budget) const;
   TableOutbox::Grant AskForTable(const MovePace& pace, SteadyTime now);
-  std::uint64_t RateOfNextTable(const MovePace& pace);
+  std::uint64_t RateOfNextTable(const MovePace& pace) const;
   Duration ResendAllowance() const;
   bool WindowHasRoom() const;
   bool HasNextChunk() const;
@@ -147,7 +147,6 @@ class Stream {
   MoveMeter& moves_;
   bool sends_tables_ = false;
   std::uint64_t chunk_bytes_ = options_.chunk_bytes;
-  bool lacked_slot_ = false;  // The next table was due, and had to wait for earlier ones.
   RateMeter meter_;
   Backoff resend_;
   SteadyTime resend_at_ = SteadyTime::max();
