@@ -102,8 +102,7 @@ void Driver::Execute(Slot& slot, Action action) {
   } else if (const auto* pause = std::get_if<PauseWrites>(&action)) {
     host_.OnPauseWrites(*pause);
   } else if (auto* read = std::get_if<StartRead>(&action)) {
-    context_.readers.Run(read->urgent ? ReadPriority::kForeground : ReadPriority::kBackground,
-                         std::move(read->job),
+    context_.readers.Run(read->priority, std::move(read->job),
                          tasks_.Bind([this, token = read->token] { ToSource(ReadDone{token}); }));
   } else if (const auto* opened = std::get_if<OrderOpened>(&action)) {
     host_.OnOrderOpened(*opened);

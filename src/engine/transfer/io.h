@@ -26,6 +26,7 @@
 #include "common/status.h"
 #include "common/time.h"
 #include "engine/bucket/rows.h"
+#include "env/read_pool.h"
 #include "env/transport.h"
 #include "etalon/v1/log.pb.h"
 #include "etalon/v1/peer.pb.h"
@@ -155,7 +156,7 @@ struct PauseWrites {
 // The owner runs `job` in the read pool, and then steps the source with ReadDone.
 struct StartRead {
   Token token = 0;
-  bool urgent = false;  // Writes wait for it.
+  ReadPriority priority = ReadPriority::kBackground;
   std::function<void()> job;
 };
 

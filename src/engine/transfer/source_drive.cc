@@ -253,7 +253,9 @@ void Source::PumpStream(const bucket::Outgoing& x, Transfer& t, bool may_begin_r
   }
   if (work->read) {
     t.read = next_number_++;
-    out_.actions.push_back(StartRead{t.read, t.holding || t.paused, std::move(work->read)});
+    const ReadPriority bulk = work->read_yields ? ReadPriority::kLow : ReadPriority::kBackground;
+    const ReadPriority priority = t.holding || t.paused ? ReadPriority::kForeground : bulk;
+    out_.actions.push_back(StartRead{t.read, priority, std::move(work->read)});
   }
   for (v1::ChunkMessage& next : work->chunks) {
     v1::Chunk& chunk = *next.mutable_chunk();

@@ -171,6 +171,7 @@ Result<Stream::Work> Stream::Pump(SteadyTime now, MovePace& pace, bool may_begin
       step.table->file.set_id(random.NextId());
       step.table->rate = RateOfNextTable(pace);
       step.table->file.set_yields(step.table->rate != 0);
+      work.read_yields = step.table->rate != 0 && !pace.behind();
       outbox_.Add(step.table, target_, now);
     }
     if (work.read && copier_.copying()) {

@@ -45,6 +45,7 @@ class Stream {
   struct Work {
     std::vector<v1::ChunkMessage> chunks;  // To be sent now.
     std::function<void()> read;  // If set, to be run in the read pool, followed by OnRead.
+    bool read_yields = false;    // It may get a low CPU priority.
   };
 
   // Continues from what the target has applied; an empty `from` means the start. `window` is shared

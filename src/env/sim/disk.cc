@@ -29,8 +29,9 @@ void SimDisk::Submit(DiskJob job, Done done) {
 }
 
 // The latency is divided at random, so the node can change both before and after the job runs.
-void SimDisk::Run(ReadPriority /*priority*/, Task job, Task done) {
-  const Duration latency = random_.Between(read_min_, read_max_);
+void SimDisk::Run(ReadPriority priority, Task job, Task done) {
+  const Duration delay = priority == ReadPriority::kLow ? low_priority_delay_ : Duration::zero();
+  const Duration latency = delay + random_.Between(read_min_, read_max_);
   const SteadyTime start = events_.now() + random_.Between(Duration::zero(), latency);
   events_.Schedule(start, owner_, EventKind::kDisk, [this, job = std::move(job)]() mutable {
     in_read_job_ = true;

@@ -36,6 +36,8 @@ class SimDisk final : public Disk, private ReadPool {
   // Faults and conditions; they hold until changed, over crashes too.
   void SetLatency(Duration min, Duration max) { latency_min_ = min, latency_max_ = max; }  // an op
   void SetReadLatency(Duration min, Duration max) { read_min_ = min, read_max_ = max; }    // a job
+  // Jobs with a low priority wait this much longer, as on busy cores.
+  void SetLowPriorityDelay(Duration delay) { low_priority_delay_ = delay; }
   static constexpr std::uint64_t kAmple = std::uint64_t{1} << 40;
   void SetCapacity(std::uint64_t bytes) { capacity_ = bytes; }  // sum of the sizes of all files
   // The n-th kSync from now fails (1 = the next): the disk is poisoned until the next crash, and
@@ -91,6 +93,7 @@ class SimDisk final : public Disk, private ReadPool {
   Duration latency_max_ = std::chrono::microseconds(200);
   Duration read_min_ = std::chrono::microseconds(20);
   Duration read_max_ = std::chrono::microseconds(500);
+  Duration low_priority_delay_{};
   bool in_read_job_ = false;
   std::uint64_t capacity_ = kAmple;
   std::uint64_t fail_sync_ = 0;

@@ -147,6 +147,16 @@ TEST_F(BackgroundWork, ALongerRoundTripSlowsTheMoveOnlyUntilProbesHaveMeasuredIt
   EXPECT_GT(Settled().rate, before.rate);
 }
 
+TEST_F(BackgroundWork, BuildsYieldToBusyCoresOnlyDownToTheMinimumRate) {
+  world_.disk(cluster_->LeaderOf(0).value()).SetLowPriorityDelay(std::chrono::seconds(3));
+  Run(10, kHeavy);
+  StartMove();
+  Run(15, kHeavy);
+  const Phase phase = Run(60, kHeavy);
+  EXPECT_GT(phase.rate, 0.95 * kMinRate);
+  EXPECT_LT(phase.rate, 1.1 * kMinRate);
+}
+
 TEST_F(BackgroundWork, TheFullPaceIgnoresTheBudget) {
   cluster_->settings().set_full_speed(true);
   ASSERT_TRUE(cluster_->ApplySettings(kPatience));
