@@ -13,7 +13,9 @@ namespace {
 
 // Background work may add this share of the baseline to the mean latency of calls, and half as much
 // at kModerateBudget. Shards that share a host therefore get similar budgets.
-constexpr double kGreatestSlowdown = 0.75;
+constexpr double kSlowdown = 0.75;
+// The upper bound leaves clients that never pause two thirds of their rate.
+constexpr double kGreatestSlowdown = 0.45;
 constexpr double kLeastSlowdown = 0.1;
 // With few calls, the baseline counts as this many seconds longer, and half of that at
 // kLightCallRate. A few slow calls do less harm than a move that takes days.
@@ -73,16 +75,15 @@ double BudgetController::StartingRate() const {
 
 // The seconds that background work may add to the mean latency.
 double BudgetController::AllowedDelay() const {
-  const double slowdown =
-      std::max(kGreatestSlowdown / (1 + rate_ / unit_ / kModerateBudget), kLeastSlowdown);
+  const double slowdown = std::clamp(kSlowdown / (1 + rate_ / unit_ / kModerateBudget),
+                                     kLeastSlowdown, kGreatestSlowdown);
   return slowdown * (baseline_.MeanLatency() + kLightLoadAllowance * Lightness());
 }
 
 // A stall must not raise the baseline much, because the work would then be allowed to cause stalls.
 void BudgetController::AddToBaseline(const Sample& sample, Duration time_constant) {
   if (sample.calls == 0) return;  // Both averages would decay until their ratio is meaningless.
-  baseline_.Add(sample, InSeconds(time_constant),
-                (1 + kGreatestSlowdown) * baseline_.MeanLatency());
+  baseline_.Add(sample, InSeconds(time_constant), (1 + kSlowdown) * baseline_.MeanLatency());
 }
 
 void BudgetController::OnSample(const Sample& sample) {
@@ -106,7 +107,7 @@ void BudgetController::OnSample(const Sample& sample) {
     // earlier load, such as an import, which the baseline remembers for longer. A small difference
     // is only the noise of the shorter average.
     const double latest = recent_.MeanLatency();
-    const double latency = usual > (1 + kGreatestSlowdown / 2) * latest ? latest : usual;
+    const double latency = usual > (1 + kSlowdown / 2) * latest ? latest : usual;
     baseline_.seconds = baseline_.calls * latency;
     recent_.seconds = recent_.calls * latency;
   } else {

@@ -48,7 +48,7 @@ class LoadedHost {
     const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.5));
     double rate = 0;
     while (service * rate / (capacity - rate) <
-           (service + round_trip + light) * std::max(0.75 / (1 + rate / 13), 0.1)) {
+           (service + round_trip + light) * std::clamp(0.75 / (1 + rate / 13), 0.1, 0.45)) {
       rate += 0.01;
     }
     return rate;
@@ -258,6 +258,18 @@ TEST(BudgetControllers, AGapBetweenTablesDoesNotTurnASmallCutIntoALargeOne) {
   run(20, std::chrono::microseconds(1400), 1000);
   EXPECT_LT(controller.rate(), before);
   EXPECT_GT(controller.rate(), before * 3 / 4);
+}
+
+TEST(BudgetControllers, EvenASmallBudgetMayNotAddHalfOfTheLatency) {
+  BudgetController controller(1000);
+  for (int tick = 0; tick < 6000; ++tick) {
+    const bool moving = tick >= 600;
+    controller.OnSample({.elapsed = std::chrono::milliseconds(50),
+                         .calls = 1000,
+                         .call_time = std::chrono::milliseconds(moving ? 15'000 : 10'000),
+                         .work_bytes = moving ? controller.rate() / 20 : 0});
+  }
+  EXPECT_EQ(controller.rate(), 4000U);
 }
 
 TEST_P(BudgetControllerTest, ItNeverStarvesAMove) {
