@@ -307,6 +307,9 @@ class Rotations(WithSecret):
             proceed.wait(60)
             yield pb.ScanResponse(records=[pb.Record(key=b"2")])
 
+        def draining() -> bool:
+            return any(thread.name == f"etalon drain {router.address}" for thread in threading.enumerate())
+
         router.scan, router.executed = scan, lambda context: login_of(context) == "app:second" or proceed.wait(60)
         self.valid.add("app:second")
         client = self.connect()
@@ -316,13 +319,14 @@ class Rotations(WithSecret):
             write = threads.submit(client.put, "a", "s", "k", "v")
             wait_until(lambda: router.requests)
             self.publish({"password": b"second"})
-            wait_until(lambda: "app:second" in self.logins)
+            # The old connection takes calls until the new one is open, and this router would queue them behind the write.
+            wait_until(lambda: "app:second" in self.logins and draining())
             self.assertEqual(client.get("a", "s", "k"), b"k")
             self.assertFalse(write.done())
             proceed.set()
             write.result()
         self.assertEqual(([record.key for record in records], scans, len(router.requests)), ([b"2"], [f"app:{PASSWORD}"], 2))
-        wait_until(lambda: not any(thread.name.startswith("etalon drain") for thread in threading.enumerate()))
+        wait_until(lambda: not draining())
 
     def test_a_scan_resumes_after_its_password_is_withdrawn(self) -> None:
         def scan(request: pb.ScanRequest, context: grpc.ServicerContext) -> Iterator[pb.ScanResponse]:
