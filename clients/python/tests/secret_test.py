@@ -356,6 +356,25 @@ class Rotations(WithSecret):
         client.put("a", "s", "k", "v")
         self.assertEqual(len(router.requests), 2)
 
+    def test_a_rejection_ends_as_soon_as_new_credentials_are_read(self) -> None:
+        self.grace(0)
+        self.enterContext(mock.patch.object(_link.Backoff, "next", return_value=3600))  # The next stream would clear the rejection.
+        self.start_router()
+        self.valid = {"app:second"}
+        client, proceed, connect = self.connect(), threading.Event(), _routers.Routers._connect
+        self.addCleanup(proceed.set)
+        self.assertRaises(etalon.Unauthenticated, client.get, "a", "s", "k")
+
+        def connect_slowly(routers: _routers.Routers, name: _routers.Address, address: _routers.Address) -> _link.Link:
+            link = connect(routers, name, address)
+            proceed.wait(60)
+            return link
+
+        self.enterContext(mock.patch.object(_routers.Routers, "_connect", connect_slowly))
+        self.publish({"password": b"second"})
+        wait_until(lambda: "app:second" in self.logins)
+        self.assertEqual(client.get("a", "s", "k"), b"k")
+
     def test_close_ends_calls_on_old_connections_and_leaves_no_thread(self) -> None:
         router, proceed = self.start_router(), threading.Event()
         self.addCleanup(proceed.set)

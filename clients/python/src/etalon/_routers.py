@@ -156,9 +156,9 @@ class Routers:
         return [link for link in self._links.values() if link.ready]
 
     def _rejection(self) -> Failure | None:
-        """Returns a server's refusal of this client, unless another router is connected."""
+        """Returns a server's refusal of this client, unless another router is connected or the Secret has changed since."""
         for link in self._links.values():
-            if rejection := link.rejection:
+            if (rejection := link.rejection) and (self._watcher is None or link.secret is self._watcher.current):
                 return None if self._ready() else rejection
         return None
 
