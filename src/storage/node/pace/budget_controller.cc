@@ -24,6 +24,11 @@ constexpr double kLightCallRate = 10;
 // Above 1, the time that all calls together may lose shrinks as the load grows.
 constexpr double kLightnessExponent = 1.5;
 
+// Even an idle event loop runs timers up to this late, because gRPC rounds times to milliseconds.
+constexpr Duration kTimerResolution = std::chrono::milliseconds(2);
+// A call also spends about this long on the network and in its router.
+constexpr Duration kTravelTime = std::chrono::microseconds(400);
+
 // In units. The top of the range counts as unlimited, so that one slow call does not end that
 // state. A budget below the range would not slow a move any further.
 constexpr double kHighestBudget = 1024;
@@ -54,9 +59,12 @@ double AverageRate(double average, double amount, Duration elapsed, double time_
 }  // namespace
 
 void BudgetController::Load::Add(const Sample& sample, double time_constant, double most) {
-  double time = InSeconds(sample.call_time);
-  if (most > 0) time = std::min(time, most * static_cast<double>(sample.calls));
-  calls = AverageRate(calls, static_cast<double>(sample.calls), sample.elapsed, time_constant);
+  // A call has waited for the loop before it is timed, about as long as the timer has.
+  const Duration lag = std::max(sample.timer_lag - kTimerResolution, Duration::zero());
+  const auto count = static_cast<double>(sample.calls);
+  double time = InSeconds(sample.call_time) + count * InSeconds(lag + kTravelTime);
+  if (most > 0) time = std::min(time, most * count);
+  calls = AverageRate(calls, count, sample.elapsed, time_constant);
   seconds = AverageRate(seconds, time, sample.elapsed, time_constant);
 }
 

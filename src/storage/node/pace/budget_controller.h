@@ -14,7 +14,8 @@ class BudgetController {
   struct Sample {
     Duration elapsed{};
     std::uint64_t calls = 0;
-    Duration call_time{};  // The sum of their latencies.
+    Duration call_time{};  // The sum of their latencies in this replica.
+    Duration timer_lag{};  // How late the event loop has run a timer.
     std::uint64_t work_bytes = 0;
     // The highest work_rate() of the other replicas, whose work delays this one's commits.
     std::uint64_t peer_work_rate = 0;

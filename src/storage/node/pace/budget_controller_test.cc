@@ -13,6 +13,9 @@
 namespace etalon::storage {
 namespace {
 
+// The controller adds this to each call, for the network and the router.
+constexpr std::chrono::microseconds kTravel(400);
+
 // A host whose calls queue behind a move, which follows the budget with a delay.
 class LoadedHost {
  public:
@@ -46,9 +49,11 @@ class LoadedHost {
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
     const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.5));
+    const double baseline =
+        service + round_trip + std::chrono::duration<double>(kTravel).count() + light;
     double rate = 0;
     while (service * rate / (capacity - rate) <
-           (service + round_trip + light) * std::clamp(0.75 / (1 + rate / 13), 0.1, 0.45)) {
+           baseline * std::clamp(0.75 / (1 + rate / 13), 0.1, 0.45)) {
       rate += 0.01;
     }
     return rate;
@@ -212,10 +217,11 @@ TEST(BudgetControllers, TwoShardsOnOneHostGetSimilarBudgets) {
     for (BudgetController* controller : {&first, &second}) {
       const double idle = controller == &first ? 1 : 1.1;
       const std::chrono::duration<double, std::milli> latency(moving ? 1 + total / 80'000 : idle);
-      controller->OnSample({.elapsed = std::chrono::milliseconds(50),
-                            .calls = 100,
-                            .call_time = 100 * std::chrono::duration_cast<Duration>(latency),
-                            .work_bytes = moving ? controller->rate() / 20 : 0});
+      controller->OnSample(
+          {.elapsed = std::chrono::milliseconds(50),
+           .calls = 100,
+           .call_time = 100 * std::chrono::duration_cast<Duration>(latency - kTravel),
+           .work_bytes = moving ? controller->rate() / 20 : 0});
     }
   }
   EXPECT_LT(second.rate(), 2 * first.rate());
@@ -248,7 +254,7 @@ TEST(BudgetControllers, AGapBetweenTablesDoesNotTurnASmallCutIntoALargeOne) {
     for (int tick = 0; tick < ticks; ++tick) {
       controller.OnSample({.elapsed = std::chrono::milliseconds(50),
                            .calls = 1000,
-                           .call_time = 1000 * latency,
+                           .call_time = 1000 * (latency - kTravel),
                            .work_bytes = work_rate / 20});
     }
   };
@@ -258,6 +264,32 @@ TEST(BudgetControllers, AGapBetweenTablesDoesNotTurnASmallCutIntoALargeOne) {
   run(20, std::chrono::microseconds(1400), 1000);
   EXPECT_LT(controller.rate(), before);
   EXPECT_GT(controller.rate(), before * 3 / 4);
+}
+
+// Returns the budget after 20 s of work beside calls whose own latency is constant.
+std::uint64_t BudgetWithTimerLag(std::chrono::microseconds before,
+                                 std::chrono::microseconds during) {
+  BudgetController controller(1000);
+  for (int tick = 0; tick < 1000; ++tick) {
+    const bool moving = tick >= 600;
+    controller.OnSample({.elapsed = std::chrono::milliseconds(50),
+                         .calls = 100,
+                         .call_time = std::chrono::milliseconds(3),
+                         .timer_lag = moving ? during : before,
+                         .work_bytes = moving ? 1000U : 0U});
+  }
+  return controller.rate();
+}
+
+TEST(BudgetControllers, TheRoundingOfTimersIsNoHarm) {
+  const std::chrono::microseconds rounded(1900);
+  EXPECT_EQ(BudgetWithTimerLag({}, rounded), BudgetWithTimerLag({}, {}));
+}
+
+TEST(BudgetControllers, ALateEventLoopIsHarmEvenIfCallsAreServedAtOnce) {
+  const std::chrono::microseconds rounded(1900);
+  EXPECT_LT(BudgetWithTimerLag(rounded, std::chrono::microseconds(2500)),
+            BudgetWithTimerLag(rounded, rounded) / 2);
 }
 
 TEST(BudgetControllers, EvenASmallBudgetMayNotAddHalfOfTheLatency) {

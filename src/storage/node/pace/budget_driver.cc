@@ -15,11 +15,10 @@ BudgetController::Sample BudgetDriver::TakeSample(SteadyTime due) {
   const std::uint64_t spent = node_.budget.spent_bytes();
   // The first third of a probe still sees the work and the queues from before it.
   const SteadyTime probe_end = node_.budget.AfterProbe(since - BackgroundBudget::kProbeLength / 3);
-  // A call has waited for the loop before its timer starts, about as long as this tick has.
-  const Duration lag = std::max(now - due, Duration::zero());
   return {.elapsed = now - since,
           .calls = waits.calls,
-          .call_time = waits.time + static_cast<Duration::rep>(waits.calls) * lag,
+          .call_time = waits.time,
+          .timer_lag = now - due,
           .work_bytes = spent - std::exchange(spent_bytes_, spent),
           .probe = probe_end >= now};
 }
