@@ -37,12 +37,13 @@ void MovePace::SetActive(bool active, SteadyTime now) {
 void MovePace::Update(const v1::Settings& settings, std::size_t replicas, SteadyTime now) {
   const std::uint64_t budget = LowerRate(own_budget_, now < target_expires_ ? target_budget_ : 0);
   min_rate_ = unit_ * kMinRates.at(std::clamp<std::size_t>(replicas, 1, kMinRates.size()) - 1);
-  if (idle_since_ < now - kLongestLead) behind_at_ = now + kLongestLead;
+  limit_ = settings.max_transfer_bytes_per_second();
+  const bool held_back = LowerRate(limit_, min_rate_) == limit_;
+  if (held_back || idle_since_ < now - kLongestLead) behind_at_ = now + kLongestLead;
   behind_at_ = std::max(behind_at_, now - kLongestLead);
   behind_ = behind_at_ < now;
   const std::uint64_t least = behind_ ? 2 * min_rate_ : min_rate_;
   rate_ = budget == 0 || settings.full_speed() ? 0 : std::max(budget, least);
-  limit_ = settings.max_transfer_bytes_per_second();
   bucket_.SetRate(LowerRate(rate_, limit_), now);
 }
 

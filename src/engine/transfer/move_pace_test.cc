@@ -85,6 +85,15 @@ TEST_F(MovePaceTest, OnlyALongGapBetweenTransfersEndsTheDelayOfAMove) {
   EXPECT_EQ(Copy(1, 0), 4U);
 }
 
+TEST_F(MovePaceTest, AMoveDoesNotFallBehindThroughItsRateLimit) {
+  pace_.SetBudget(1, SteadyTime::min());
+  settings_.set_max_transfer_bytes_per_second(3);
+  EXPECT_EQ(Copy(100, 3), 4U);
+  EXPECT_FALSE(pace_.behind());
+  settings_.clear_max_transfer_bytes_per_second();
+  EXPECT_EQ(Rate(), 4U);
+}
+
 TEST_F(MovePaceTest, FullSpeedIgnoresBudgetsAndProbes) {
   pace_.SetBudget(10, now_ + std::chrono::seconds(1));
   Report(1, 10);
