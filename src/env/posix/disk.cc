@@ -10,7 +10,6 @@
 #include <cerrno>
 
 #include "env/posix/errno_status.h"
-#include "env/posix/thread_priority.h"
 
 namespace etalon {
 
@@ -133,18 +132,18 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::Open(const std::string& root, Exec
   Fd fd(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd) return ErrnoStatus(errno, "opening the data directory " + root);
   ETALON_RETURN_IF_ERROR(SyncAbove(fd, root));
-  std::unique_ptr<PosixDisk> disk(new PosixDisk(std::move(fd), core, /*bulk=*/false));
+  std::unique_ptr<PosixDisk> disk(new PosixDisk(std::move(fd), core));
   ETALON_ASSIGN_OR_RETURN(disk->bulk_root_, disk->OpenAt("", O_RDONLY | O_DIRECTORY));
   return disk;
 }
 
 Disk& PosixDisk::bulk() {
-  if (bulk_root_) bulk_.reset(new PosixDisk(std::move(bulk_root_), core_, /*bulk=*/true));
+  if (bulk_root_) bulk_.reset(new PosixDisk(std::move(bulk_root_), core_));
   return bulk_ ? *bulk_ : *this;
 }
 
-PosixDisk::PosixDisk(Fd root, Executor& core, bool bulk)
-    : root_(std::move(root)), core_(core), committer_([this, bulk] { Commit(bulk); }) {}
+PosixDisk::PosixDisk(Fd root, Executor& core)
+    : root_(std::move(root)), core_(core), committer_([this] { Commit(); }) {}
 
 PosixDisk::~PosixDisk() {
   {
@@ -163,8 +162,7 @@ void PosixDisk::Submit(DiskJob job, Done done) {
   wake_.notify_one();
 }
 
-void PosixDisk::Commit(bool bulk) {
-  if (bulk) BecomeBatchThread();
+void PosixDisk::Commit() {
   while (true) {
     Job job;
     {

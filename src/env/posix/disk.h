@@ -54,10 +54,10 @@ class PosixDisk final : public Disk {
     std::uint64_t evicted_end = 0;  // The pages before this offset have left the page cache.
   };
 
-  PosixDisk(Fd root, Executor& core, bool bulk);
+  PosixDisk(Fd root, Executor& core);
 
   // Committer only.
-  void Commit(bool bulk);
+  void Commit();
   Status RunJob(const DiskJob& ops);
   Status RunOp(const DiskOp& op);
   Status Write(const DiskOp& op);

@@ -31,8 +31,7 @@ void ThreadReadPool::Run(ReadPriority priority, Task job, Task done) {
 }
 
 void ThreadReadPool::Work(ReadPriority priority) {
-  if (priority == ReadPriority::kBackground) BecomeBatchThread();
-  if (priority == ReadPriority::kLow) BecomeBatchThread(kLowNiceness);
+  if (priority == ReadPriority::kLow) LowerThreadPriority();
   Queue& queue = queues_.at(std::to_underlying(priority));
   std::unique_lock lock(mutex_);
   for (;;) {

@@ -1,7 +1,6 @@
 #include "env/posix/read_pool.h"
 
 #include <gtest/gtest.h>
-#include <sched.h>
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -80,21 +79,6 @@ TEST_F(ReadPoolTest, OnlyLowJobsRunAtALowerCpuPriority) {
     EXPECT_EQ(niceness_of(ReadPriority::kForeground), normal);
   }
   EXPECT_EQ(::getpriority(PRIO_PROCESS, 0), normal);
-}
-
-TEST_F(ReadPoolTest, OnlyBulkReadsRunOnBatchThreads) {
-  const auto policy_of = [this](ReadPriority priority) {
-    int policy = -1;
-    pool_.Run(
-        priority, [&] { policy = ::sched_getscheduler(0); }, StopAfter(1));
-    loop_.Run();
-    return policy;
-  };
-  const int normal = ::sched_getscheduler(0);
-  EXPECT_EQ(policy_of(ReadPriority::kBackground), SCHED_BATCH);
-  EXPECT_EQ(policy_of(ReadPriority::kLow), SCHED_BATCH);
-  EXPECT_EQ(policy_of(ReadPriority::kForeground), normal);
-  EXPECT_EQ(::sched_getscheduler(0), normal);
 }
 
 TEST_F(ReadPoolTest, AJobRunsElsewhereAndIsDestroyedOnTheCore) {

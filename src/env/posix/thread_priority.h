@@ -1,14 +1,16 @@
 // The CPU priority of threads that do bulk work (docs/internals/background-work.md, "Threads").
 #pragma once
 
+#include <unistd.h>
+
 namespace etalon {
 
-// With this, a thread gets about a tenth of a core that another keeps busy. At the greatest
-// niceness, other programs could starve it.
-inline constexpr int kLowNiceness = 10;
-
-// Makes the calling thread a batch thread for good. It keeps its share of the cores, but others
-// that wake up run first. A positive `niceness` also reduces that share. Failures are ignored.
-void BecomeBatchThread(int niceness = 0);
+// Leaves the calling thread about a tenth of a core that another keeps busy, for good. At the
+// greatest niceness, other programs could starve it. Further calls and failures have no effect.
+inline void LowerThreadPriority() {
+  constexpr int kLowNiceness = 10;
+  // On Linux, this changes only the calling thread.
+  [[maybe_unused]] thread_local const int niceness = ::nice(kLowNiceness);
+}
 
 }  // namespace etalon

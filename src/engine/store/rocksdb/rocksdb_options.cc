@@ -39,8 +39,7 @@ class NoLog final : public rocksdb::Logger {
 class NiceCompactions final : public rocksdb::EventListener {
  public:
   void OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*job*/) override {
-    thread_local bool lowered = false;
-    if (!std::exchange(lowered, true)) BecomeBatchThread(kLowNiceness);
+    LowerThreadPriority();
   }
 };
 

@@ -7,11 +7,10 @@
 #include <utility>
 
 #include "common/unique_function.h"
-#include "env/posix/thread_priority.h"
 
 namespace etalon::store {
 
-// A batch thread that runs tasks in the order of posting. Its owner bounds how many it posts.
+// A thread that runs tasks in the order of posting. Its owner bounds how many it posts.
 class Worker {
  public:
   Worker() : thread_([this] { Run(); }) {}
@@ -40,7 +39,6 @@ class Worker {
 
  private:
   void Run() {
-    BecomeBatchThread();
     std::unique_lock lock(mutex_);
     for (;;) {
       wake_.wait(lock, [this] { return stopped_ || !tasks_.empty(); });
