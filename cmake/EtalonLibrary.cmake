@@ -21,16 +21,12 @@ endfunction()
 
 # etalon_library(NAME name SOURCES a.cc ... HEADERS a.h ... DEPS other ... LIBS third::party ...
 #                TESTS a_test.cc ... TEST_DEPS other ... SLOW_TESTS pattern ... ALONE b.cc ...
-#                [SANITIZED] [THREADS])
+#                [THREADS])
 #
 # ALONE are those of SOURCES and TESTS with options of their own: nothing is compiled as one with them.
 #
 # SLOW_TESTS are a test by themselves, <name>.slow, and left out of sanitizer builds: tests that take one and the same
 # path hundreds of times, of which other tests take every part once.
-#
-# SANITIZED is for libraries that work on raw bytes and files. Their tests have the label sanitized, and ./test runs them
-# in the asan build (target sanitized) and all others in the dev build (target unsanitized). Compiling every library with
-# sanitizers takes too long for CI.
 #
 # THREADS is for libraries whose tests run several threads. They have the label threads, and run under both sanitizers.
 #
@@ -40,7 +36,7 @@ endfunction()
 # Makes etalon_<name> (static), <name>_test (ctest label unit), a check that every header compiles alone, and a link
 # test: the library as a whole must link against nothing but what it declares, so a hidden dependency cannot appear.
 function(etalon_library)
-  cmake_parse_arguments(A "SANITIZED;THREADS" "NAME" "SOURCES;ALONE;HEADERS;DEPS;LIBS;TESTS;TEST_DEPS;SLOW_TESTS" ${ARGN})
+  cmake_parse_arguments(A "THREADS" "NAME" "SOURCES;ALONE;HEADERS;DEPS;LIBS;TESTS;TEST_DEPS;SLOW_TESTS" ${ARGN})
   set(target etalon_${A_NAME})
   set(deps ${A_DEPS})
   list(TRANSFORM deps PREPEND etalon_)
@@ -85,7 +81,7 @@ function(etalon_library)
     target_link_libraries(${A_NAME}_linktest PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,${target}>")
     add_test(NAME ${A_NAME}.link COMMAND ${A_NAME}_linktest)
     set_tests_properties(${A_NAME}.link PROPERTIES LABELS "unit;link")
-    set_property(GLOBAL APPEND PROPERTY ETALON_UNSANITIZED ${A_NAME}_linktest)
+    set_property(GLOBAL APPEND PROPERTY ETALON_UNIT_TESTS ${A_NAME}_linktest)
   endif()
 
   if(A_TESTS)
@@ -111,13 +107,7 @@ function(etalon_library)
       set_property(TEST ${A_NAME} APPEND PROPERTY LABELS threads)
       set_property(GLOBAL APPEND PROPERTY ETALON_THREADED ${A_NAME}_test)
     endif()
-    if(A_SANITIZED)
-      set_property(TEST ${A_NAME} APPEND PROPERTY LABELS sanitized)
-      set_property(GLOBAL APPEND PROPERTY ETALON_SANITIZED ${A_NAME}_test)
-    endif()
-    if(NOT A_SANITIZED OR A_SLOW_TESTS)
-      set_property(GLOBAL APPEND PROPERTY ETALON_UNSANITIZED ${A_NAME}_test)
-    endif()
+    set_property(GLOBAL APPEND PROPERTY ETALON_UNIT_TESTS ${A_NAME}_test)
   endif()
 endfunction()
 

@@ -6,7 +6,6 @@ etalon_proto(
 
 etalon_library(
   NAME wire
-  SANITIZED
   SOURCES change_view.cc elements.cc functions.cc json.cc latency_histogram.cc replies.cc version.cc wire.cc
   HEADERS alerts.h archiver.h change_view.h elements.h format.h functions.h json.h latency_histogram.h replies.h lost_majority.h move_limit.h request_ttl.h spaces.h version.h wire.h
   DEPS common proto

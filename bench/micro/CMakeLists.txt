@@ -17,7 +17,7 @@ etalon_micro(placement placement)
 add_test(NAME placement.million_buckets
          COMMAND placement_bench --benchmark_filter=PlanMillionBuckets --benchmark_min_time=0)
 set_tests_properties(placement.million_buckets PROPERTIES LABELS unit TIMEOUT 300)
-set_property(GLOBAL APPEND PROPERTY ETALON_UNSANITIZED placement_bench)
+set_property(GLOBAL APPEND PROPERTY ETALON_UNIT_TESTS placement_bench)
 etalon_micro(codec rpc wire)
 etalon_micro(buckets bucket)
 etalon_micro(table router)

@@ -10,7 +10,6 @@ file(CONFIGURE OUTPUT crd_text.inc CONTENT "R\"crd(@crd@)crd\"\n" @ONLY)
 
 etalon_library(
   NAME operator_manifest
-  SANITIZED
   SOURCES abandon.cc backup_arguments.cc backup_reader.cc changes_reader.cc crd_schema.cc ineffective_fields.cc manifest.cc manifest_source.cc quantity.cc security_reader.cc spaces_reader.cc storage_reader.cc yaml_documents.cc yaml_editor.cc yaml_reader.cc yaml_values.cc
   HEADERS abandon.h backup_arguments.h backup_reader.h changes_reader.h collection_spec.h crd_schema.h ineffective_fields.h manifest.h manifest_source.h quantity.h security_reader.h spaces_reader.h storage_reader.h yaml_documents.h yaml_editor.h yaml_reader.h yaml_values.h
   DEPS common placement proto text zoned_time

@@ -1,6 +1,5 @@
 etalon_library(
   NAME common
-  SANITIZED
   SOURCES address.cc bytes.cc check.cc crc32c.cc deployment.cc ids.cc logger.cc random.cc reason.cc status.cc
           termination.cc
   HEADERS address.h bytes.h check.h crc32c.h division.h deployment.h exit_codes.h recovery_terms.h ids.h logger.h random.h reason.h recent_texts.h

@@ -1,6 +1,5 @@
 etalon_library(
   NAME placement
-  SANITIZED
   SOURCES etalon.cc hash.cc modulus.cc moves.cc routing_table.cc shard_by.cc split.cc
   HEADERS bucket_digest.h etalon.h hash.h generation.h modulus.h moves.h routing_table.h shard_by.h split.h
   DEPS common

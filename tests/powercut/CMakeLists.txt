@@ -24,4 +24,4 @@ gtest_discover_tests(
   TEST_PREFIX programs.
   DISCOVERY_MODE PRE_TEST
   PROPERTIES LABELS program TIMEOUT 600)
-set_property(GLOBAL APPEND PROPERTY ETALON_UNSANITIZED powercut_test)
+set_property(GLOBAL APPEND PROPERTY ETALON_UNIT_TESTS powercut_test)

@@ -1,6 +1,5 @@
 etalon_library(
   NAME text
-  SANITIZED
   SOURCES byte_reader.cc encoding.cc gzip.cc text_reader.cc utf8.cc
   HEADERS byte_reader.h encoding.h gzip.h text_reader.h utf8.h
   DEPS common

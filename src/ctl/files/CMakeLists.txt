@@ -4,7 +4,6 @@ find_library(ETALON_CSV csv REQUIRED)
 # The files of import and export. No gRPC, so the sanitizer builds and the fuzzer cover it.
 etalon_library(
   NAME ctl_files
-  SANITIZED
   SOURCES csv_reader.cc input_file.cc json_reader.cc output_file.cc record.cc record_reader.cc
           csv_rows.cc expiry.cc field_path.cc repeated_keys.cc token_file.cc
   HEADERS csv_reader.h document.h input_file.h json_reader.h output_file.h record.h record_reader.h

@@ -3,7 +3,6 @@ add_subdirectory(lua)
 
 etalon_library(
   NAME function
-  SANITIZED
   SOURCES budget.cc failure.cc hazards.cc interpreter.cc json.cc long_number.cc modules.cc number_text.cc pattern.cc
           range_binding.cc sandbox.cc space_object.cc spellings.cc string_library.cc table_library.cc transaction_binding.cc
   HEADERS budget.h failure.h hazards.h interpreter.h json.h long_number.h lua_api.h modules.h number_text.h pattern.h

@@ -1,6 +1,5 @@
 etalon_library(
   NAME log
-  SANITIZED
   SOURCES directory.cc extent_read.cc format.cc log.cc recovery.cc replay.cc segment_read.cc verifier.cc writer.cc
   HEADERS directory.h extent_read.h format.h log.h recovery.h replay.h segment_read.h verifier.h writer.h
   DEPS common env

@@ -3,7 +3,6 @@ set(store_contract_tests store_contract_test.cc store_set_test.cc table_contract
 
 etalon_library(
   NAME store
-  SANITIZED
   SOURCES delta/delta.cc keys.cc memory/memory_checkpoint.cc memory/memory_store.cc memory/memory_table_format.cc
           delta/pending_changes.cc compaction/pending_garbage.cc persistent_map.cc store_set.cc compaction/table_list.cc
           compaction/table_summary.cc tree_remover.cc delta/delta_iterator.cc compaction/key_sampler.cc delta/range_set.cc
@@ -30,7 +29,6 @@ if(ETALON_ROCKSDB)
     LIBS GTest::gtest)
   etalon_library(
     NAME store_rocksdb THREADS
-    SANITIZED
     SOURCES rocksdb/record_cache.cc rocksdb/rocksdb_block_cache.cc rocksdb/rocksdb_catalog.cc rocksdb/rocksdb_database.cc
             rocksdb/rocksdb_files.cc rocksdb/rocksdb_frontiers.cc rocksdb/rocksdb_full_disk.cc rocksdb/rocksdb_manifest.cc
             rocksdb/rocksdb_options.cc rocksdb/rocksdb_read_guard.cc rocksdb/rocksdb_reclaimer.cc rocksdb/rocksdb_store.cc

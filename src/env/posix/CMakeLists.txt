@@ -1,7 +1,6 @@
 # The real outside world. Threads are started here and nowhere below.
 etalon_library(
   NAME env_posix THREADS
-  SANITIZED
   SOURCES clock.cc deployment.cc disk.cc errno_status.cc limits.cc logger.cc loop_executor.cc os.cc private_directory.cc read_pool.cc
   HEADERS clock.h deployment.h disk.h errno_status.h fd.h limits.h logger.h loop_executor.h
           no_disk.h os.h private_directory.h read_pool.h thread_priority.h
