@@ -3,6 +3,7 @@
 
     mutants.py run PROGRAM [NAME...]  runs each until a seed sees it; one that survives is a failure
     mutants.py doc [--check]          writes the table of docs/internals/mutations.md, or says that it is not current
+    mutants.py check                  fails if the text of a fault is no longer in its source
     mutants.py files                  the sources that have faults, for CMake
     mutants.py copy FILE OUT          FILE as it is and with its faults: a switch chooses while the program runs
     mutants.py names OUT              a source file with the names of all
@@ -144,12 +145,15 @@ def doc(check):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["run", "doc", "files", "copy", "names"])
+    parser.add_argument("what", choices=["run", "doc", "check", "files", "copy", "names"])
     parser.add_argument("--check", action="store_true")
     parser.add_argument("rest", nargs="*")
     args = parser.parse_args()
     if args.what == "files":
         print(";".join(files()), end="")
+    elif args.what == "check":
+        for file in files():
+            copy(file)
     elif args.what == "copy":
         pathlib.Path(args.rest[1]).write_text(copy(args.rest[0]), encoding="utf-8")
     elif args.what == "names":
