@@ -59,11 +59,13 @@ if(ETALON_SANITIZE)
   add_test(NAME sim.seeds COMMAND etalon-sim --seeds 10)
   set_tests_properties(sim.seeds PROPERTIES LABELS sim TIMEOUT 1800 COST 1000)
 else()
-  # With four seeds for each of their situations, these two scenarios also check that all situations are reached.
-  add_test(NAME sim.transfer COMMAND etalon-sim --jobs 1 --twice-every 10 --scenario transfer --seeds 192)
+  # Each of these seeds aims at another situation of the scenario.
+  add_test(NAME sim.transfer COMMAND etalon-sim --jobs 1 --twice-every 10 --scenario transfer --seeds 48)
+  # With four seeds for each of their situations, these two tests also check that all situations are reached.
+  add_test(NAME sim.transfer.all COMMAND etalon-sim --jobs 1 --twice-every 10 --scenario transfer --seeds 192)
   add_test(NAME sim.split COMMAND etalon-sim --jobs 1 --twice-every 10 --scenario split --seeds 40)
   add_test(NAME sim.scenarios COMMAND etalon-sim --jobs 1 --twice-every 10 --seeds 50 --first-seed 200
            --fixed-seeds ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
   # CI runs these at a low priority beside other work, so their wall time says nothing.
-  set_tests_properties(sim.transfer sim.split sim.scenarios PROPERTIES LABELS sim TIMEOUT 0)
+  set_tests_properties(sim.transfer sim.transfer.all sim.split sim.scenarios PROPERTIES LABELS sim TIMEOUT 0)
 endif()
