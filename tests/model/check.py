@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Searches the model of the transfer: the protocol must be clean, and what goes wrong without each rule must be found.
 
-    tests/model/check.py            what the test runs, about half a minute
+    tests/model/check.py            both checks, about half a minute
+    tests/model/check.py --clean    only the first, with all rules
     tests/model/check.py --large    larger bounds as well: some minutes, a gigabyte
     tests/model/check.py RULE       a shortest way to what goes wrong without that rule (names: rules.py)
 """
@@ -166,6 +167,8 @@ def show(rule):
 
 
 def main(arguments):
+    if arguments == ["--clean"]:
+        return all([is_clean(what, bounds) for what, bounds in CLEAN.items()])
     if arguments and arguments != ["--large"]:
         return all([show(rule) for rule in arguments])
     cases = {**CLEAN, **(LARGE if arguments else {})}
