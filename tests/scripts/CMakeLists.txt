@@ -26,17 +26,20 @@ if(ETALON_GRPC)
   # Two Mavens must not download into one local repository at once.
   set_property(TEST clients.java docs.examples APPEND PROPERTY RESOURCE_LOCK maven)
   add_test(NAME clients.uwsgi COMMAND ${python} clients/python/tests/servers/run.py --bin ${PROJECT_BINARY_DIR}/bin --only ^uwsgi/created$)
-  add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin go cpp sync java node)
+  add_test(NAME clients.conformance COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin go cpp sync node)
+  add_test(NAME clients.conformance.java COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin go cpp sync java)
   add_test(NAME clients.conformance.asyncio COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/conformance.sh ${PROJECT_BINARY_DIR}/bin go cpp sync asyncio)
   add_test(NAME clients.silent_router COMMAND ${python} tests/scripts/silent_router_test.py ${PROJECT_BINARY_DIR}/bin)
   set_tests_properties(clients.go clients.python_generated clients.python clients.uwsgi clients.conformance clients.conformance.asyncio
-                       clients.java clients.node clients.silent_router PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(clients.conformance clients.conformance.asyncio PROPERTIES RUN_SERIAL ON)
+                       clients.conformance.java clients.java clients.node clients.silent_router
+                       PROPERTIES LABELS clients TIMEOUT 3600 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(clients.conformance clients.conformance.asyncio clients.conformance.java PROPERTIES RUN_SERIAL ON)
 endif()
 
 # The protocol of the transfer, state by state: needs no program of ours.
-add_test(NAME docs.model COMMAND python3 ${PROJECT_SOURCE_DIR}/tests/model/check.py)
-set_tests_properties(docs.model PROPERTIES LABELS docs TIMEOUT 900 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+add_test(NAME docs.model COMMAND python3 ${PROJECT_SOURCE_DIR}/tests/model/check.py --clean)
+add_test(NAME docs.model.rules COMMAND python3 ${PROJECT_SOURCE_DIR}/tests/model/check.py)
+set_tests_properties(docs.model docs.model.rules PROPERTIES LABELS docs TIMEOUT 900 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 # The pages that are made from the definition and the protos are current, and the protos took nothing back.
 add_test(NAME docs.reference COMMAND python3 ${PROJECT_SOURCE_DIR}/scripts/reference.py --check)
