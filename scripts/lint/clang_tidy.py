@@ -135,6 +135,9 @@ class ClangTidy:
             if len(apart) in (0, len(unit)):
                 apart = unit[len(unit) // 2 :]
             findings = self._check_unit([path for path in unit if path not in apart]) + self._check_unit(apart)
+            if not findings:
+                names = ", ".join(sorted(os.path.relpath(path, self._root) for path in errors))
+                print(f"clang-tidy checked a unit twice. To save that time, rename what another source also defines in: {names}")
         if not findings:
             passed.touch()
         return findings

@@ -24,10 +24,10 @@
 namespace etalon::backup {
 namespace {
 
-constexpr std::uint32_t kBuckets = 2;
+constexpr std::uint32_t kBucketCount = 2;
 constexpr char kPath[] = "fuzzed";
 
-bool Accepted(const Status& status) {
+bool IsAccepted(const Status& status) {
   ETALON_CHECK(status.ok() || status.code() == Code::kDataLoss ||
                    status.reason() == Reason::kNewerFormat ||
                    status.reason() == Reason::kUnknownSpace,
@@ -52,7 +52,7 @@ void CheckRoundTrip(const std::string& stored,
                     Result<Message> (*decode)(const std::string&, const Result<std::string>&),
                     Result<std::string> (*encode)(const Message&)) {
   Result<Message> message = decode(kPath, stored);
-  if (!Accepted(message.status())) return;
+  if (!IsAccepted(message.status())) return;
   const Message again = decode(kPath, encode(*message)).value();
   message->set_format(kArchiveFormat);
   ETALON_CHECK(again.SerializeAsString() == message->SerializeAsString(), "an object changed");
@@ -60,7 +60,7 @@ void CheckRoundTrip(const std::string& stored,
 
 // Space 2 has a TTL, and space 3 is dropped.
 Manifest ManifestWith(const SegmentFile& file) {
-  Manifest manifest{.bucket_count = kBuckets};
+  Manifest manifest{.bucket_count = kBucketCount};
   manifest.spaces.emplace_back().set_number(1);
   manifest.spaces.emplace_back().set_number(2);
   manifest.spaces.back().set_default_ttl_millis(1000);
@@ -79,12 +79,12 @@ std::optional<std::string> Replayed(const SegmentFile& file, const std::string& 
   const PlaceSet all = PlaceSet::All();
   const auto replay = Replay::Load(
       store, runtime, manifest, all, [] { return OkStatus(); }, limits);
-  if (!Accepted(replay.status())) return std::nullopt;
+  if (!IsAccepted(replay.status())) return std::nullopt;
   const auto base = [](const Replay::Sink& sink) {
     std::string payload;
     for (const char* key : {"a", "b"}) {
-      bucket::AppendChunkRecord({store::DataKey(RoutingValue(0), kBuckets, SpaceId(1), key), "old"},
-                                &payload);
+      bucket::AppendChunkRecord(
+          {store::DataKey(RoutingValue(0), kBucketCount, SpaceId(1), key), "old"}, &payload);
     }
     return sink(std::move(payload));
   };
@@ -112,7 +112,7 @@ void CheckSegment(const std::string& content, const std::string& stored) {
   std::string_view previous;
   for (const bucket::ChunkRecord& record : *records) {
     ETALON_CHECK(previous < record.key, "the keys do not ascend");
-    ETALON_CHECK(store::ParseDataKey(record.key, kBuckets).ok(), "a key is invalid");
+    ETALON_CHECK(store::ParseDataKey(record.key, kBucketCount).ok(), "a key is invalid");
     previous = record.key;
   }
 }

@@ -23,7 +23,7 @@ constexpr Duration kBackToNearest = std::chrono::minutes(1);
 constexpr std::size_t kManyShards = 64;
 constexpr Duration kManyShardsGap = std::chrono::milliseconds(100);
 
-std::uint32_t WholeMillis(Duration duration) {
+std::uint32_t CeilMillis(Duration duration) {
   return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
 }
 
@@ -48,7 +48,7 @@ void Watcher::Send(v1::ClientRequest request, Lane& lane,
                    std::vector<v1::ClientRequest>* requests) const {
   if (now_ - lane.failed_at >= kBackToNearest) lane.turn = 0;
   lane.request = request.id();
-  request.mutable_watch()->set_delay_millis(WholeMillis(std::exchange(lane.delay, {})));
+  request.mutable_watch()->set_delay_millis(CeilMillis(std::exchange(lane.delay, {})));
   request.mutable_watch()->set_failures(lane.turn);
   requests->push_back(std::move(request));
 }
@@ -61,7 +61,7 @@ std::vector<v1::ClientRequest> Watcher::TakeRequests(SteadyTime now) {
   if (!batch_.empty() && now < next_message_at_ && timer_ == 0) {
     timer_ = ++last_request_;
     requests.push_back(scope_.NewStep(timer_));
-    requests.back().mutable_watch()->set_delay_millis(WholeMillis(next_message_at_ - now));
+    requests.back().mutable_watch()->set_delay_millis(CeilMillis(next_message_at_ - now));
   }
   if (failure_ || next_topology_) return requests;
   const std::uint64_t version = scope_.topology().version();
@@ -93,7 +93,7 @@ void Watcher::RequestPages(std::vector<v1::ClientRequest>* requests) {
     if (!page) continue;
     page->set_max_bytes(static_cast<std::uint32_t>(page_bytes));
     // After a failure, the first response shows that the shard can be read again.
-    if (cursors_.started() && lane.failures == 0) page->set_wait_millis(WholeMillis(wait));
+    if (cursors_.started() && lane.failures == 0) page->set_wait_millis(CeilMillis(wait));
     v1::ClientRequest request = scope_.NewStep(++last_request_);
     *request.mutable_watch()->mutable_request() = *std::move(page);
     pages_[request.id()] = shard;
