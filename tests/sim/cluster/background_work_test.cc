@@ -81,10 +81,13 @@ class BackgroundWork : public CatchUpFixture {
     args.set_space("rows");
     args.set_key(key);
     args.set_value(std::string(bytes, 'v'));
+    Send(shard, "put", args.SerializeAsString());
+  }
+  void Send(int shard, const std::string& function, const std::string& args) {
     v1::Call call;
-    call.set_function("put");
+    call.set_function(function);
     call.set_routing_value(shard);
-    call.set_args(args.SerializeAsString());
+    call.set_args(args);
     cluster_->client().Call(cluster_->LeaderOf(shard).value(), cluster_->topology().version(), call,
                             [this, began = world_.now()](const v1::CallReply& reply) {
                               EXPECT_TRUE(FromProto(reply.status()).ok());
@@ -145,6 +148,28 @@ TEST_F(BackgroundWork, ALongerRoundTripSlowsTheMoveOnlyUntilProbesHaveMeasuredIt
   EXPECT_LT(Run(3, kHeavy).rate, 0.7 * before.rate);
   Run(40, kHeavy);
   EXPECT_GT(Settled().rate, before.rate);
+}
+
+// These gets are served at once, so only the lag of the leader's timer shows that they have waited.
+TEST_F(BackgroundWork, ALeaderThatWaitsForACoreCutsTheBudget) {
+  Write(/*shard=*/1, "key", 0);
+  world_.RunFor(std::chrono::seconds(1));
+  v1::GetArgs args;
+  args.set_space("rows");
+  args.set_key("key");
+  const auto budget_after = [&](int seconds, Duration pause) {
+    for (int i = 0; i < seconds * kHeavy; ++i) {
+      if (i % 7 == 0) world_.Pause(Target(), pause);
+      Send(/*shard=*/1, "get", args.SerializeAsString());
+      world_.RunFor(Duration(std::chrono::seconds(1)) / kHeavy);
+    }
+    return static_cast<double>(ShardOf(Target()).background_budget().rate());
+  };
+  budget_after(10, Duration::zero());
+  StartMove();
+  const double before = budget_after(2, Duration::zero());
+  EXPECT_GT(before, 3 * kMinRate);
+  EXPECT_LT(budget_after(4, std::chrono::milliseconds(25)), before / 2);
 }
 
 TEST_F(BackgroundWork, BuildsYieldToBusyCoresOnlyDownToTheMinimumRate) {
