@@ -126,7 +126,7 @@ class LintTest(unittest.TestCase):
     def test_cpp_sources_that_define_the_same_name(self):
         for name in ("common/a.cc", "common/b.cc"):
             self.write(name, "static int Local() { return 1; }\n")
-        self.assertRegex(self.expect(0, "clang-tidy: ok"), "checked a unit twice.*: common/b.cc")
+        self.expect(0, "clang-tidy: ok", "checked a unit twice.*: common/b.cc")
         self.write("common/b.cc", "static int Local() { return undeclared; }\n")
         self.assertNotIn("redefinition", self.expect(1, "common/b.cc:1:.*undeclared"))
 
