@@ -36,7 +36,7 @@ target_link_libraries(etalon-sim-mutants PRIVATE sim_mutants)
 
 add_test(NAME sim.mutants COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} run $<TARGET_FILE:etalon-sim-mutants>)
 set_tests_properties(sim.mutants PROPERTIES LABELS sim TIMEOUT 0 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
-# CI does not build the mutants, but must notice a change that makes one of them impossible to build.
+# CI does not build the mutants. It checks only that the text that each one replaces is still in its source.
 add_test(NAME lint.mutants COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} check)
 set_tests_properties(lint.mutants PROPERTIES LABELS lint ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 add_test(NAME docs.mutations COMMAND ${Python3_EXECUTABLE} ${ETALON_MUTANTS} doc --check)
