@@ -195,7 +195,7 @@ TEST_F(TableMoves, ABusySourceBatchesAppendsOnlyDuringTheMove) {
   cluster_->Restart(away_);
   MoveTo(0);
   // This makes the move outlast the writes.
-  ASSERT_TRUE(Put("last", 200'000).ok());
+  for (int i = 0; i < 40; ++i) ASSERT_TRUE(Put("last" + std::to_string(i), 5000).ok());
   world_.net().options() = {.latency_min = milliseconds(1), .slow_permille = 0, .reorder = false};
   for (const NodeName& name : cluster_->storages())
     world_.disk(name).SetLatency(milliseconds(1) / 4, milliseconds(1) / 4);
