@@ -20,14 +20,12 @@ constexpr double kLeastSlowdown = 0.1;
 // With few calls, the baseline counts as this many seconds longer, and half of that at
 // kLightCallRate. A few slow calls do less harm than a move that takes days.
 constexpr double kLightLoadAllowance = 0.5;
-constexpr double kLightCallRate = 10;
-// Above 1, the time that all calls together may lose shrinks as the load grows.
-constexpr double kLightnessExponent = 1.5;
+constexpr double kLightCallRate = 12;
 
 // Even an idle event loop runs timers up to this late, because gRPC rounds times to milliseconds.
 constexpr Duration kTimerResolution = std::chrono::milliseconds(2);
 // A call also spends about this long on the network and in its router.
-constexpr Duration kTravelTime = std::chrono::microseconds(400);
+constexpr Duration kTravelTime = std::chrono::microseconds(900);
 
 // In units. The top of the range counts as unlimited, so that one slow call does not end that
 // state. A budget below the range would not slow a move any further.
@@ -37,11 +35,11 @@ constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates
 // Work starts at this budget under load.
 constexpr double kModerateBudget = 13;
 
-// The rate grows by at most this share per second. A move follows a change only with its next
-// table, and a higher gain would oscillate.
-constexpr double kBudgetGain = 0.5;
+// The rate grows by at most this share per second. The followers of a target get a change about two
+// seconds later, so a higher gain would oscillate.
+constexpr double kBudgetGain = 0.2;
 // Harm counts up to this multiple of what is allowed.
-constexpr double kGreatestHarm = 5;
+constexpr double kGreatestHarm = 11;
 
 // The time constant of the moving averages other than the baseline, in seconds.
 constexpr double kRecentSeconds = 0.5;
@@ -71,9 +69,9 @@ void BudgetController::Load::Add(const Sample& sample, double time_constant, dou
 BudgetController::BudgetController(std::uint64_t unit)
     : unit_(static_cast<double>(unit)), rate_(StartingRate()) {}
 
-// From 1 without calls to almost 0 under a real load.
+// From 1 without calls to almost 0 under a real load, where it falls faster than the load grows.
 double BudgetController::Lightness() const {
-  return 1 / (1 + std::pow(recent_.calls / kLightCallRate, kLightnessExponent));
+  return 1 / (1 + std::pow(recent_.calls / kLightCallRate, 2));
 }
 
 // Work starts slowly under load, because calls would suffer before the first measurement.
@@ -99,7 +97,7 @@ void BudgetController::OnSample(const Sample& sample) {
   if (sample.probe && controlling_ && rate() != 0) return AddToBaseline(sample, kProbeMemory);
   // Without this bound, one stall would keep cutting the budget for seconds after it has ended.
   const double usual = baseline_.MeanLatency();
-  recent_.Add(sample, kRecentSeconds, usual + 2 * kGreatestHarm * AllowedDelay());
+  recent_.Add(sample, kRecentSeconds, usual + kGreatestHarm * AllowedDelay());
   work_rate_ = AverageRate(work_rate_, static_cast<double>(sample.work_bytes), sample.elapsed,
                            kRecentSeconds);
   const double work = std::max(work_rate_, static_cast<double>(sample.peer_work_rate));

@@ -14,7 +14,7 @@ namespace etalon::storage {
 namespace {
 
 // The controller adds this to each call, for the network and the router.
-constexpr std::chrono::microseconds kTravel(400);
+constexpr std::chrono::microseconds kTravel(900);
 
 // A host whose calls queue behind a move, which follows the budget with a delay.
 class LoadedHost {
@@ -29,7 +29,8 @@ class LoadedHost {
   };
 
   // Latencies vary by 30 % from tick to tick, unless the seed is 0.
-  explicit LoadedHost(std::uint64_t seed) : random_(seed), noisy_(seed != 0) {}
+  explicit LoadedHost(std::uint64_t seed, int delay_ticks = kTicksPerSecond / 2)
+      : random_(seed), noisy_(seed != 0), delayed_(static_cast<std::size_t>(delay_ticks), 0) {}
 
   // Returns the range of the move's rate, in units.
   Range Run(int seconds) {
@@ -48,7 +49,7 @@ class LoadedHost {
   }
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
-    const double light = 0.5 / (1 + std::pow(calls_per_second / 10, 1.5));
+    const double light = 0.5 / (1 + std::pow(calls_per_second / 12, 2));
     const double baseline =
         service + round_trip + std::chrono::duration<double>(kTravel).count() + light;
     double rate = 0;
@@ -92,7 +93,7 @@ class LoadedHost {
   bool noisy_;
   int tick_ = 0;
   double owed_calls_ = 0;
-  std::deque<double> delayed_ = std::deque<double>(kTicksPerSecond / 2, 0);
+  std::deque<double> delayed_;
 };
 
 class BudgetControllerTest : public ::testing::TestWithParam<int> {
@@ -205,6 +206,30 @@ TEST_P(BudgetControllerTest, OneStallDuringAMoveCostsLittle) {
   host_.Run(30);
   host_.Stall();
   EXPECT_GT(host_.Run(10).lowest, host_.Ideal() / 2);
+}
+
+TEST(BudgetControllers, AMoveThatFollowsTwoSecondsLateDoesNotOscillate) {
+  LoadedHost host(/*seed=*/0, 2 * LoadedHost::kTicksPerSecond);
+  host.service = 0.0005;
+  host.capacity = 25;
+  host.Run(30);
+  host.moving = true;
+  host.Run(30);
+  const LoadedHost::Range range = host.Run(60);
+  EXPECT_LT(range.highest, 1.1 * range.lowest);
+}
+
+TEST(BudgetControllers, HundredsOfCallsASecondAreNoLightLoad) {
+  const auto settled_rate = [](double calls_per_second) {
+    LoadedHost host(/*seed=*/0);
+    host.calls_per_second = calls_per_second;
+    host.service = 0.0005;
+    host.Run(30);
+    host.moving = true;
+    host.Run(60);
+    return host.Run(10).highest;
+  };
+  EXPECT_LT(settled_rate(400), 1.2 * settled_rate(4000));
 }
 
 TEST(BudgetControllers, TwoShardsOnOneHostGetSimilarBudgets) {
