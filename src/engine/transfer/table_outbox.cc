@@ -37,7 +37,7 @@ TableOutbox::Grant TableOutbox::Ask(ShardUid target, std::uint64_t rate, std::ui
   if (bytes < SmallestSize() || stuck >= slots) return {};
   // A move follows its budget only with the next table, so a fast one gets tables of half the time.
   const std::uint64_t longest = rate * kSlowedTable.count();
-  const std::uint64_t slowed = std::max(longest / 2, std::min(longest, options_.max_bytes / 4));
+  const std::uint64_t slowed = std::max(longest / 2, std::min(longest, options_.max_bytes / 2));
   return {slots_.size() >= slots, std::max(LowerRate(bytes, slowed), SmallestSize())};
 }
 

@@ -64,7 +64,8 @@ TEST_F(TableOutboxTest, TheSizeFollowsTheSpeedAndTheRateLimit) {
   for (int i = 0; i < 10; ++i) SendAt(100 * kMebibyte);
   EXPECT_EQ(Ask().table_bytes, 16 * kMebibyte);
   EXPECT_EQ(Ask(3 * kMebibyte).table_bytes, 3 * kMebibyte);
-  EXPECT_EQ(Ask(5 * kMebibyte).table_bytes, 4 * kMebibyte);
+  EXPECT_EQ(Ask(5 * kMebibyte).table_bytes, 5 * kMebibyte);
+  EXPECT_EQ(Ask(10 * kMebibyte).table_bytes, 8 * kMebibyte);
   EXPECT_EQ(Ask(20 * kMebibyte).table_bytes, 10 * kMebibyte);
   EXPECT_EQ(outbox_.Ask(kTarget, 0, 8 * kMebibyte, now_).table_bytes, 2 * kMebibyte);
   EXPECT_EQ(outbox_.Ask(kTarget, 0, 3 * kMebibyte, now_).table_bytes, 0U);
