@@ -138,10 +138,8 @@ void PaceThreads(const std::shared_ptr<storage::BackgroundBudget>& budget, Flags
   flags->rocksdb.pause_compaction = [=](std::uint64_t bytes) {
     sleep_until(budget->DrawForCompaction(bytes));
   };
-  flags->node.transfers.tables.pause = [=, due = SteadyTime()](std::uint64_t bytes,
-                                                               std::uint64_t rate) mutable {
-    due = budget->NextStep(due, bytes, rate);
-    sleep_until(due);
+  flags->node.transfers.tables.pause = [=](std::uint64_t bytes, std::uint64_t rate) {
+    sleep_until(budget->NextBuildStep(bytes, rate));
   };
 }
 

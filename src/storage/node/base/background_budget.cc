@@ -56,6 +56,11 @@ SteadyTime BackgroundBudget::NextStep(SteadyTime due, std::uint64_t bytes,
   return AfterProbe(std::max(due, now - interval / 2) + interval);
 }
 
+SteadyTime BackgroundBudget::NextBuildStep(std::uint64_t bytes, std::uint64_t rate) {
+  const std::scoped_lock lock(mutex_);
+  return build_due_ = NextStep(build_due_, bytes, rate);
+}
+
 void BackgroundBudget::AlignProbes(UnixTime wall) {
   const SteadyTime now = clock_.Now();
   if (now < align_at_) return;

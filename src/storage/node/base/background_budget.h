@@ -45,6 +45,8 @@ class BackgroundBudget {
   // Spreads the build or the pull of a table whose move has this `rate`. Takes the time at which a
   // step of `bytes` was due, and returns that of the next. It books nothing.
   SteadyTime NextStep(SteadyTime due, std::uint64_t bytes, std::uint64_t rate) const;
+  // The same for a build. Builds that overlap share one schedule, so their rates do not add up.
+  SteadyTime NextBuildStep(std::uint64_t bytes, std::uint64_t rate);
   // Called at least once a second while buckets arrive or leave.
   void OnMoving() { moved_at_ = clock_.Now(); }
 
@@ -63,8 +65,9 @@ class BackgroundBudget {
   std::atomic<SteadyTime> repairs_until_ = SteadyTime::min();
   std::atomic<SteadyTime> probe_at_ = SteadyTime();  // The start of one probe.
   SteadyTime align_at_ = SteadyTime::min();
-  std::mutex mutex_;  // Guards the bucket.
+  std::mutex mutex_;  // Guards the members below.
   TokenBucket bucket_;
+  SteadyTime build_due_;
 };
 
 }  // namespace etalon::storage

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <functional>
 
@@ -129,6 +130,17 @@ TEST_F(TableStepsTest, AStallCausesNoBurstAfterIt) {
   Step(std::chrono::seconds(5));
   EXPECT_GT(Step(std::chrono::milliseconds(1)), 3);
   EXPECT_GT(Step(std::chrono::milliseconds(1)), 8);
+}
+
+TEST_F(TableStepsTest, BuildsThatOverlapShareTheirRate) {
+  const SteadyTime began = now_;
+  std::array<SteadyTime, 2> due = {now_, now_};
+  for (int i = 0; i < 200; ++i) {
+    SteadyTime& next = *std::min_element(due.begin(), due.end());
+    now_ = next;
+    next = budget_.NextBuildStep(kBytes, kRate);
+  }
+  EXPECT_NEAR(std::chrono::duration<double>(now_ - began).count(), 2, 0.03);
 }
 
 TEST_F(TableStepsTest, StepsWithoutARateNeverWait) {
