@@ -114,7 +114,7 @@ class TableMoves : public CatchUpFixture {
 };
 
 TEST_F(TableMoves, TablesThatAreRarelyReadLeaveThePageCache) {
-  MoveBesideCalls<v1::GetArgs>("get", 1500);
+  MoveBesideCalls<v1::GetArgs>("get", 75);
   EXPECT_GT(evictions_[Leader()], 2);
   EXPECT_EQ(evictions_[Leader()], CountFiles(Leader(), "tables/"));
 }
@@ -130,12 +130,12 @@ TEST_F(TableMoves, LargeResultsKeepTablesInThePageCache) {
   MoveTo(1);
   world_.RunFor(kPatience);
   evictions_[Leader()] = 0;
-  MoveBesideCalls<v1::GetArgs>("get", 200);
+  MoveBesideCalls<v1::GetArgs>("get", 20);
   EXPECT_EQ(evictions_[Leader()], 0);
 }
 
 TEST_F(TableMoves, TablesThatAreOftenReadStayInThePageCacheOfTheLeader) {
-  MoveBesideCalls<v1::GetArgs>("get", 2500);
+  MoveBesideCalls<v1::GetArgs>("get", 125);
   for (const NodeName& name : cluster_->StoragesOf(0)) {
     if (name == away_) continue;
     EXPECT_EQ(evictions_[name] == 0, name == Leader()) << name;

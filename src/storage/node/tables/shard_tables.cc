@@ -17,8 +17,8 @@ namespace {
 constexpr Duration kBlockedAfterFailure = std::chrono::seconds(5);
 // This covers a checkpoint and the removal of the files that it makes unnecessary.
 constexpr Duration kAwaitSpace = std::chrono::seconds(30);
-// Even a small network volume serves this many reads a second without the page cache.
-constexpr std::uint64_t kFewReadsPerSecond = 2000;
+// More reads than these would be slow without the page cache, and would slow the move too.
+constexpr std::uint64_t kFewReadsPerSecond = 100;
 
 }  // namespace
 
