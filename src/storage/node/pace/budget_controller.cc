@@ -32,8 +32,9 @@ constexpr Duration kTravelTime = std::chrono::microseconds(900);
 constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
-// Work starts at this budget under load.
 constexpr double kModerateBudget = 13;
+// Under load, work starts lower, because the budget grows while the first tables are on their way.
+constexpr double kStartingBudget = 10;
 
 // The rate grows by at most this share per second. The followers of a target get a change about two
 // seconds later, so a higher gain would oscillate.
@@ -76,7 +77,7 @@ double BudgetController::Lightness() const {
 
 // Work starts slowly under load, because calls would suffer before the first measurement.
 double BudgetController::StartingRate() const {
-  return unit_ * std::max(kHighestBudget * Lightness(), kModerateBudget);
+  return unit_ * std::max(kHighestBudget * Lightness(), kStartingBudget);
 }
 
 // The seconds that background work may add to the mean latency.

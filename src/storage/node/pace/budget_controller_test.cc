@@ -115,7 +115,7 @@ class BudgetControllerTest : public ::testing::TestWithParam<int> {
 
 TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
   StartMove();
-  EXPECT_LT(host_.Run(1).highest, 15.6);  // It starts at 13.
+  EXPECT_LT(host_.Run(1).highest, 12);  // It starts at 10.
   ExpectSettled(15);
 }
 
@@ -184,7 +184,7 @@ TEST_P(BudgetControllerTest, AStallBeforeAMoveDoesNotSlowItsStart) {
   host_.Run(30);
   host_.Stall();
   host_.moving = true;
-  EXPECT_GE(host_.Run(2).lowest, 13);
+  EXPECT_GE(host_.Run(2).lowest, 10);
 }
 
 TEST_P(BudgetControllerTest, AQuietMomentBeforeAMoveHardlySlowsIt) {
@@ -284,7 +284,7 @@ TEST(BudgetControllers, AGapBetweenTablesDoesNotTurnASmallCutIntoALargeOne) {
     }
   };
   run(600, std::chrono::microseconds(1000), 0);
-  run(40, std::chrono::microseconds(1350), 20'000);
+  run(80, std::chrono::microseconds(1350), 20'000);
   const std::uint64_t before = controller.rate();
   run(20, std::chrono::microseconds(1400), 1000);
   EXPECT_LT(controller.rate(), before);
