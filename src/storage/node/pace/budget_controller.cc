@@ -24,7 +24,7 @@ constexpr double kLightCallRate = 12;
 
 // Even an idle event loop runs timers up to this late, because gRPC rounds times to milliseconds.
 constexpr Duration kTimerResolution = std::chrono::milliseconds(2);
-// A call also spends about this long on the network and in its router.
+// Stands for a call's time on the network and in its router. It is tuned, not measured.
 constexpr Duration kTravelTime = std::chrono::microseconds(900);
 
 // In units. The top of the range counts as unlimited, so that one slow call does not end that
