@@ -11,7 +11,7 @@ namespace {
 // Forwarded writes wait behind a table, and a transfer that sees no acknowledgement times out.
 constexpr Duration kQuickTable = std::chrono::seconds(1);
 constexpr Duration kSlowTable = std::chrono::seconds(3);
-// The build of a slowed table takes at most this long, and its size is chosen accordingly.
+// A slowed table holds what its move copies in at most this time.
 constexpr std::chrono::seconds kSlowedTable{1};
 
 }  // namespace
