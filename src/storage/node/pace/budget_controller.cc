@@ -13,13 +13,13 @@ namespace {
 
 // Background work may add this share of the baseline to the mean latency of calls, and half as much
 // at kModerateBudget. Shards that share a host therefore get similar budgets.
-constexpr double kSlowdown = 0.75;
+constexpr double kSlowdown = 0.8;
 // The upper bound leaves clients that never pause two thirds of their rate.
 constexpr double kGreatestSlowdown = 0.45;
 constexpr double kLeastSlowdown = 0.1;
-// With few calls, the baseline counts as this many seconds longer, and half of that at
+// With few calls, background work may add this many seconds more, and half of that at
 // kLightCallRate. A few slow calls do less harm than a move that takes days.
-constexpr double kLightLoadAllowance = 0.5;
+constexpr double kLightLoadAllowance = 0.15;
 constexpr double kLightCallRate = 12;
 
 // Even an idle event loop runs timers up to this late, because gRPC rounds times to milliseconds.
@@ -32,7 +32,7 @@ constexpr Duration kTravelTime = std::chrono::microseconds(900);
 constexpr double kHighestBudget = 1024;
 constexpr double kUnlimitedBudget = 256;
 constexpr auto kLowestBudget = static_cast<double>(transfer::MovePace::kMinRates.back());
-constexpr double kModerateBudget = 13;
+constexpr double kModerateBudget = 12;
 // Under load, work starts lower, because the budget grows while the first tables are on their way.
 constexpr double kStartingBudget = 10;
 
@@ -84,7 +84,7 @@ double BudgetController::StartingRate() const {
 double BudgetController::AllowedDelay() const {
   const double slowdown = std::clamp(kSlowdown / (1 + rate_ / unit_ / kModerateBudget),
                                      kLeastSlowdown, kGreatestSlowdown);
-  return slowdown * (baseline_.MeanLatency() + kLightLoadAllowance * Lightness());
+  return slowdown * baseline_.MeanLatency() + kLightLoadAllowance * Lightness();
 }
 
 // A stall must not raise the baseline much, because the work would then be allowed to cause stalls.

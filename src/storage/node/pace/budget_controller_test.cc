@@ -49,12 +49,11 @@ class LoadedHost {
   }
   // The rate at which calls are delayed as much as the manual allows.
   double Ideal() const {
-    const double light = 0.5 / (1 + std::pow(calls_per_second / 12, 2));
-    const double baseline =
-        service + round_trip + std::chrono::duration<double>(kTravel).count() + light;
+    const double light = 0.15 / (1 + std::pow(calls_per_second / 12, 2));
+    const double baseline = service + round_trip + std::chrono::duration<double>(kTravel).count();
     double rate = 0;
     while (service * rate / (capacity - rate) <
-           baseline * std::clamp(0.75 / (1 + rate / 13), 0.1, 0.45)) {
+           baseline * std::clamp(0.8 / (1 + rate / 12), 0.1, 0.45) + light) {
       rate += 0.01;
     }
     return rate;
@@ -121,6 +120,7 @@ TEST_P(BudgetControllerTest, AMoveUnderLoadStartsSlowlyAndSettles) {
 
 TEST_P(BudgetControllerTest, AFewCallsLeaveTheBudgetUnlimitedUnlessTheySufferBadly) {
   host_.calls_per_second = 10;
+  host_.service = 0.005;  // A move at full speed adds 45 ms.
   StartMove();
   EXPECT_EQ(host_.Run(60).lowest, host_.capacity);
   host_.service = 0.03;
